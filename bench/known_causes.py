@@ -226,7 +226,8 @@ def busy_programs(lab: Lab, is_busy: bool) -> Iterator[None]:
     """On a busy machine, two programs of the usual priority spin on each core."""
     with ExitStack() as running:
         for _ in range(2 * len(os.sched_getaffinity(0)) if is_busy else 0):
-            running.enter_context(lab.started(["sh", "-c", "while :; do :; done"]))
+            spinner = running.enter_context(lab.started(["sh", "-c", "while :; do :; done"]))
+            running.callback(spinner.kill)
         yield
 
 

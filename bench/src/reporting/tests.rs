@@ -3,6 +3,7 @@
 use std::sync::mpsc;
 
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use super::ended::{Ended, Recording};
 use super::report::{BenchReport, Deployment, SystemReport, of_system};
@@ -48,8 +49,8 @@ impl MadeUpDay {
         self.messages.push(ToCollector::News(news));
     }
 
-    /// Its report, the one that `merge` makes of its files, and its page.
-    fn reported(self) -> ([Value; 2], String) {
+    /// Its report, and a directory with its files.
+    fn written(self) -> (Value, TempDir) {
         let (sender, messages) = mpsc::channel();
         self.messages.into_iter().for_each(move |message| sender.send(message).unwrap());
         let (clock, timeline, intervals_max) = (MonotonicClock::start(), Timeline::new(0, DAY_S * S), INTERVALS_MAX);
@@ -92,8 +93,14 @@ impl MadeUpDay {
         };
         let dir = tempfile::tempdir().unwrap();
         ended.write(dir.path()).unwrap();
+        (ended.figures(), dir)
+    }
+
+    /// Its report, the one that `merge` makes of its files, and its page.
+    fn reported(self) -> ([Value; 2], String) {
+        let (report, dir) = self.written();
         let merged = super::merge::merge(&[dir.path().to_owned()]).unwrap();
-        ([ended.figures(), merged.figures()], std::fs::read_to_string(dir.path().join("report.html")).unwrap())
+        ([report, merged.figures()], std::fs::read_to_string(dir.path().join("report.html")).unwrap())
     }
 }
 
@@ -129,6 +136,32 @@ fn the_cause_of_a_stall_is_known_after_a_day_and_after_a_merge() {
             report["causes"],
             json!([{"cause": "disk", "nodes": [2], "task": null, "wait_s": [50_000.0, 50_000.4]}])
         );
+    }
+}
+
+#[test]
+fn a_merged_p99_has_the_cause_that_the_slowest_generator_found() {
+    // One put in twenty waits for the disk of `node`, for `shortest_ms` or up to 5 ms more.
+    let generator = |node, shortest_ms| {
+        let mut day = MadeUpDay::default();
+        for second in 0..2_000 {
+            let waited_ns = if second % 20 == 7 { shortest_ms * MS + second * 2_500 } else { 0 };
+            day.put(second * S, MS + waited_ns, None);
+            if waited_ns > 0 {
+                let delay = NodeNews::DiskDelay { at_ns: second * S, length_ns: waited_ns, node };
+                day.messages.push(ToCollector::News(delay));
+            }
+        }
+        day.written()
+    };
+    let disk_of = |node: u64| json!([{"cause": "disk", "nodes": [node], "task": null, "wait_s": null}]);
+
+    let ((fast_report, fast), (slow_report, slow)) = (generator(2, 12), generator(3, 30));
+    assert_eq!([&fast_report["causes"], &slow_report["causes"]], [&disk_of(2), &disk_of(3)]);
+
+    for order in [[&fast, &slow], [&slow, &fast]] {
+        let merged = super::merge::merge(&order.map(|dir| dir.path().to_owned())).unwrap();
+        assert_eq!(merged.figures()["causes"], disk_of(3));
     }
 }
 

@@ -211,6 +211,14 @@ fn redis_with_tls_checks_both_certificates() {
         lab.assert_refused(&by_address, "begin its address with rediss://");
         lab.assert_refused(&format!("{redis} --redis-cacert other-ca.crt {own}"), "from an unknown authority");
         lab.assert_refused(&format!("{by_address} {trust} {own}"), "not valid for name");
+
+        // A variable turns the check off, but not for authorities that a flag names.
+        let insecure = "RINGRAFT_BENCH_REDIS_INSECURE=true";
+        lab.measure(insecure, &format!("{redis} {own}"));
+        let checked =
+            lab.run(&format!("{insecure} ./ringraft bench {SHORT_LOAD} {redis} --redis-cacert other-ca.crt {own}"));
+        assert!(checked.stderr.contains("from an unknown authority"), "{}", checked.stderr);
+
         lab.assert_refused(&format!("{redis} {trust}"), "--redis-cert");
         lab.assert_refused(
             &format!("{redis} {trust} --redis-cert stranger.crt --redis-key stranger.key"),

@@ -549,4 +549,13 @@ mod tests {
         fs::write(dir.path().join(ON_CPU), "no weight\n").expect("a file");
         assert!(Costs::read(dir.path(), Per::Second).expect_err("it is damaged").to_string().contains("damaged"));
     }
+
+    #[test]
+    fn the_report_has_the_load_without_its_credentials() {
+        let load = ["--rate", "500", "--redis", "redis://alice:hunter2@h:1", "--etcd-password", "hunter2"];
+        let report = report(&Stacks::default(), Losses::default(), None, &load.map(String::from));
+
+        let saved = serde_json::to_string(&report).unwrap();
+        assert!(saved.contains(r#""--rate","500""#) && !saved.contains("hunter2"), "{saved}");
+    }
 }

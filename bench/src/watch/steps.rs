@@ -126,6 +126,16 @@ mod tests {
     }
 
     #[test]
+    fn an_entry_behind_a_backlog_has_no_steps() {
+        let write = AcknowledgedWrite { intended_ns: 0, sent_ns: 0, ended_ns: 900_000, entry: (3, 7) };
+        let traced = |decided_by| {
+            let leads = vec![entry(7, [1_500, 1_500, 1_600, 1_800], decided_by)];
+            join(std::slice::from_ref(&write), &[(2, leads)], 1_000_000).len()
+        };
+        assert_eq!((traced(1), traced(2)), (1, 0));
+    }
+
+    #[test]
     fn the_median_is_the_middle_tenth() {
         let write = |us: i64| Traced { latency_ns: us * 1_000, steps: vec![(WriteStep::Answer, None, us * 1_000)] };
         let report = report((1..=1_000).rev().map(write).collect()).expect("there are writes");

@@ -11,7 +11,7 @@ use crate::metrics::record::{Recorder, Rejection, ReplicaState, Tally, Transitio
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReplicaStats {
     pub(super) tally: Tally,
-    commit_index: Index,
+    pub(super) commit_index: Index,
     /// The last term whose leader was known.
     leader_term: Term,
     /// When that leader became known. It is 0 if the host has no clock.

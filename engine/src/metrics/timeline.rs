@@ -19,12 +19,13 @@ pub(crate) struct Timeline {
     forgotten: u64,
     /// The number of entries at the end that are not durable yet.
     open: usize,
-    /// The node whose message is being handled; 0 for a local event.
+    /// What an entry that is applied now gets as its `decided_by`.
     cause: u64,
 }
 
 impl Timeline {
-    /// Attributes the following events to a message from `node`, or to this node's disk if `node` is 0.
+    /// Attributes the following events to a message from `node`, or to this node's disk if `node` is 0. This node's own
+    /// id stands for its backlog of committed entries.
     pub(crate) fn caused_by(&mut self, node: u64) {
         self.cause = node;
     }

@@ -29,5 +29,6 @@ mod starved;
 mod status;
 mod steady_stream;
 mod three_shards;
+mod timeline;
 mod transfer;
 mod watches;

@@ -174,7 +174,8 @@ pub struct EntryTimes {
     pub durable_us: u64,
     /// When this node had committed, applied and answered the entry. Set only if it proposed the entry.
     pub applied_us: u64,
-    /// The follower whose answer committed it; 0: this node's own disk did.
+    /// The follower whose answer committed it; 0: this node's own disk did. It is this node's own id if the entry was
+    /// applied behind a backlog, so that the time and the cause of its commit are not known.
     pub decided_by: u64,
 }
 

@@ -192,6 +192,11 @@ impl SlowSteps {
     fn judge(&self, commit: &SlowCommit, found: &mut Vec<Found>) {
         let SlowCommit { leader, entry, span_ns } = commit;
 
+        // Nothing tells how much of the span the entry spent in its leader's backlog, when it was already committed.
+        if entry.decided_by == leader.0 {
+            return;
+        }
+
         // Without the times of the node that completed the majority, nothing tells its disk from the link.
         let decider = if entry.decided_by == 0 { *leader } else { (entry.decided_by, leader.1) };
         let Some(past) = self.shards.get(&decider) else { return };
@@ -343,6 +348,22 @@ mod tests {
             [received, after_pause(begun), after_pause(begun)]
         };
         assert_eq!(found(1_000..1_300, path, |begun| begun + 1, None), [""; 0]);
+    }
+
+    #[test]
+    fn an_entry_behind_a_backlog_blames_no_disk() {
+        let delays = |decided_by| {
+            let mut steps = SlowSteps::default();
+            let slow_flushes_us = vec![[10_000, 40_000]];
+            steps.status(50 * MS, &ShardReport { node: 1, now_us: 50_000, slow_flushes_us, ..ShardReport::default() });
+
+            let (begun_us, durable_us, applied_us) = (5_000, 40_000, 41_000);
+            let entry =
+                EntryTimes { group: 0, index: 1, begun_us, submitted_us: begun_us, durable_us, applied_us, decided_by };
+            steps.times((1, 0), &[entry], 50 * MS);
+            steps.take_ready(u64::MAX).len()
+        };
+        assert_eq!((delays(0), delays(1)), (1, 0));
     }
 
     #[test]

@@ -51,7 +51,8 @@ pub(super) struct EntryPath {
 
 impl EntryBook {
     pub(super) fn add(&mut self, node: u64, entries: &[EntryTimes]) {
-        for entry in entries {
+        // The steps of an entry that its leader applied behind a backlog are not known.
+        for entry in entries.iter().filter(|entry| entry.decided_by != node) {
             // An entry that followers committed may not be durable on its leader's disk yet.
             if entry.applied_us > 0 && (entry.submitted_us > 0 || entry.decided_by != 0) {
                 self.led.insert((entry.group, entry.index), (node, *entry));

@@ -166,7 +166,7 @@ pub(super) fn steps_of(
     let by_write = Offsets::of_nesting([begun_us, applied_us].map(nanoseconds), [write.sent_ns, write.answered_ns]);
     let possible = leader.clock.offsets(write).and(by_write)?;
 
-    // The leader names the node whose message it had handled last. That node counts only if its own record agrees.
+    // The follower that the leader names counts only if its own record agrees.
     let (leader, follower) = match follower.and_then(|follower| align_both(write, leader, possible, follower)) {
         Some((leader, follower_flush)) => (leader, Some(follower_flush)),
         None => (Aligned { record: leader, offset_ns: possible.likeliest(), possible }, None),

@@ -46,10 +46,10 @@ impl FoundRecords {
         self.records.get(&entry)?.values().find(|record| record.times.applied_us > 0).copied()
     }
 
-    /// The record of the follower that a leader's record names.
+    /// The record of the follower that a leader's record names. A leader that knows of none names itself, or 0.
     pub(super) fn of_follower(&self, leader: &EntryRecord) -> Option<EntryRecord> {
         let EntryTimes { group, index, decided_by, .. } = leader.times;
-        self.records.get(&(group, index))?.get(&decided_by).copied()
+        self.records.get(&(group, index))?.get(&decided_by).filter(|record| record.node != leader.node).copied()
     }
 
     fn add(&mut self, node: u64, timeline: &Timeline) {
@@ -191,5 +191,36 @@ impl Question {
         let answered_ns = clock_ns();
         let StatusClock { now_us } = serde_json::from_str(&status).ok()?;
         Some(Timeline { entries, clock: NodeClock::Read { asked_ns, node_us: now_us, answered_ns } })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The follower of an entry that node 1 has led and node 2 has flushed.
+    fn follower(decided_by: u64) -> Option<u64> {
+        let records = HashMap::from([((3, 7), BTreeMap::new())]);
+        let mut found = FoundRecords { view: Arc::default(), asked: HashSet::new(), records };
+        let flushed = EntryTimes {
+            group: 3,
+            index: 7,
+            begun_us: 1,
+            submitted_us: 2,
+            durable_us: 3,
+            applied_us: 0,
+            decided_by: 0,
+        };
+        for (node, times) in [(1, EntryTimes { applied_us: 4, decided_by, ..flushed }), (2, flushed)] {
+            found.add(node, &Timeline { entries: vec![times], clock: NodeClock::Own });
+        }
+
+        let leader = found.of_leader((3, 7)).expect("node 1 has applied it");
+        found.of_follower(&leader).map(|record| record.node)
+    }
+
+    #[test]
+    fn a_leader_is_not_its_own_follower() {
+        assert_eq!([0, 1, 2].map(follower), [None, None, Some(2)]);
     }
 }

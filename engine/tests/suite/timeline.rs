@@ -1,0 +1,57 @@
+//! A leader's timeline names the follower or the disk that has committed an entry only if it knows which one did.
+
+use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes, Outcome};
+
+use crate::cluster::{Cluster, group_of, put};
+
+/// Sends puts with values of these lengths at once, and returns whom the timeline names for each of their entries.
+fn deciders(lengths: &[usize], is_leader_flushing: bool) -> Vec<&'static str> {
+    let mut cluster = Cluster::new(3);
+    let group = group_of("a");
+    let leader = cluster.leader(group);
+    cluster.tick(10);
+    assert!(matches!(cluster.ask(leader, &put("a", "0")), Some(Outcome::Done(_))));
+    let before = cluster.status(leader, group).last_index;
+
+    // The followers flush only when they have all entries, so one answer commits them together.
+    for (id, node) in (1..).zip(&mut cluster.nodes) {
+        node.flushing = id == leader && is_leader_flushing;
+    }
+    for length in lengths {
+        cluster.send(leader, &put("a", &"v".repeat(*length)));
+    }
+    cluster.tick(1);
+    for (id, node) in (1..).zip(&mut cluster.nodes) {
+        node.flushing |= id != leader;
+    }
+    cluster.settle();
+    assert_eq!(cluster.answers.replies.len(), lengths.len());
+
+    let asked = cluster.administrate(leader, &AdminRequest::Times);
+    cluster.settle();
+    let AdminReply::Times { entries, .. } = &cluster.answers.admin_replies[&asked] else { panic!("no times") };
+    let name = |entry: &EntryTimes| match entry.decided_by {
+        0 => "disk",
+        node if node == leader => "backlog",
+        _ => "follower",
+    };
+    entries.iter().filter(|entry| entry.group == group && entry.index > before).map(name).collect()
+}
+
+#[test]
+fn an_entry_that_is_applied_at_once_names_its_follower() {
+    assert_eq!(deciders(&[100], true), ["follower"]);
+}
+
+#[test]
+fn entries_of_a_later_slice_name_no_follower() {
+    // Entries stay in memory until they are durable.
+    let deciders = deciders(&[60_000; 8], false);
+    assert_eq!((deciders[0], deciders[7]), ("follower", "backlog"), "{deciders:?}");
+}
+
+#[test]
+fn entries_that_are_read_back_name_no_disk() {
+    // The cache holds only the last of them.
+    assert_eq!(deciders(&[60_000; 3], true), ["backlog"; 3]);
+}

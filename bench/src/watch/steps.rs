@@ -50,7 +50,7 @@ pub fn clock_began_ns(clock: &impl Clock) -> i64 {
     (0..CLOCK_READINGS).map(look).min().map_or(0, |(_, began_ns)| began_ns)
 }
 
-/// Joins writes with the entry timestamps of nodes on this machine. Writes that no node remembers are left out.
+/// Joins writes with the entry timestamps of nodes on this machine. Writes without known steps are left out.
 #[must_use]
 pub fn join<'a>(
     writes: impl IntoIterator<Item = &'a AcknowledgedWrite>,
@@ -185,6 +185,6 @@ mod tests {
     fn writes_that_no_node_remembers_stay_in_the_tail() {
         let report = traced_run(0, |index| index > 1_000);
         assert_eq!(report.slowest.mean_us, 301_000.0);
-        assert_eq!(slowest_waited_for(&report).as_deref(), Some("not known: no node remembers their entry"));
+        assert_eq!(slowest_waited_for(&report).as_deref(), Some("not known: no node has the times of their commit"));
     }
 }

@@ -128,8 +128,8 @@ impl Group {
         // durability wait for the flush of the newest record, which is why the records were appended first.
         replication.send_ready(&mut ready, &mut io.storage, &mut io.peers);
 
-        // Entries that were committed earlier have waited for this node itself. The timeline must not blame the follower
-        // or the disk whose news happens to be handled now.
+        // Entries that were committed earlier have waited for this node itself. The timeline must not blame the
+        // follower or the disk whose news happens to be handled now.
         if replication.core.role() == Role::Leader && state.last_applied() < stats.commit_index {
             io.metrics.timeline.caused_by(replication.core.config().id.0);
         }

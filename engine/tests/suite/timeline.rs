@@ -26,7 +26,11 @@ fn deciders(lengths: &[usize], is_leader_flushing: bool) -> Vec<&'static str> {
     }
     cluster.settle();
     assert_eq!(cluster.answers.replies.len(), lengths.len());
+    named(&mut cluster, leader, group, before)
+}
 
+/// Whom the timeline of `leader` names for each entry of `group` after the index `before`.
+fn named(cluster: &mut Cluster, leader: u64, group: u32, before: u64) -> Vec<&'static str> {
     let asked = cluster.administrate(leader, &AdminRequest::Times);
     cluster.settle();
     let AdminReply::Times { entries, .. } = &cluster.answers.admin_replies[&asked] else { panic!("no times") };
@@ -54,4 +58,30 @@ fn entries_of_a_later_slice_name_no_follower() {
 fn entries_that_are_read_back_name_no_disk() {
     // The cache holds only the last of them.
     assert_eq!(deciders(&[60_000; 3], true), ["backlog"; 3]);
+}
+
+#[test]
+fn the_backlog_of_one_group_does_not_hide_the_disk_from_another() {
+    let other = ["b", "c", "d", "e"].into_iter().find(|key| group_of(key) != group_of("a")).unwrap();
+    for (busy, calm) in [("a", other), (other, "a")] {
+        let mut cluster = Cluster::new(1);
+        cluster.tick(30);
+        let before = [busy, calm].map(|key| cluster.status(1, group_of(key)).last_index);
+
+        // The entries of the first flush must be read back, and are still waiting when the second one ends.
+        cluster.nodes[0].flushing = false;
+        for _ in 0..3 {
+            cluster.send(1, &put(busy, &"v".repeat(60_000)));
+        }
+        cluster.tick(1);
+        for key in [busy, calm] {
+            cluster.send(1, &put(key, "v"));
+        }
+        cluster.tick(1);
+        cluster.nodes[0].flushing = true;
+        cluster.settle();
+
+        assert_eq!(named(&mut cluster, 1, group_of(busy), before[0]), ["backlog"; 4]);
+        assert_eq!(named(&mut cluster, 1, group_of(calm), before[1]), ["disk"]);
+    }
 }

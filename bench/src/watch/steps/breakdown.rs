@@ -95,7 +95,7 @@ pub fn format(report: &StepsReport) -> String {
 
 fn name(step: WriteStep, node: Option<u64>) -> String {
     if (step, node) == (WriteStep::Round, None) {
-        return String::from("not known: no node remembers their entry");
+        return String::from("not known: no node has the times of their commit");
     }
     let node = node.unwrap_or_default();
     match step {

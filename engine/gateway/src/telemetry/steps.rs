@@ -70,7 +70,8 @@ pub(super) struct WriteSteps {
     pub(super) round: Step,
     /// The leader's flush; `None` if the followers have committed the entry without it.
     pub(super) flush: Option<Flush>,
-    /// The wait for the follower whose answer has committed the entry, and that follower's flush.
+    /// The wait for the follower whose answer has committed the entry, and that follower's flush. `None` if the
+    /// leader's own flush has committed it, or if it is not known who has.
     pub(super) follower: Option<(Step, Flush)>,
     /// From the moment at which the leader turns to applying the entry, until its answer is here.
     pub(super) apply: Step,

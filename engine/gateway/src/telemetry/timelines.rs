@@ -84,7 +84,7 @@ impl FoundRecords {
         living.filter(|node| replica.is_none_or(|replica| replica.voters.contains(node))).collect()
     }
 
-    /// The follower that has committed an entry, according to its leader.
+    /// The node that an entry's leader names: the follower that has committed the entry, or the leader itself.
     fn deciding_follower(&self, entry: EntryId) -> Option<u64> {
         self.of_leader(entry).map(|leader| leader.times.decided_by).filter(|node| *node != 0)
     }

@@ -295,11 +295,14 @@ def groups(lab: Lab) -> str:
     idle = f"--idle --warmup 1s --duration {lab.size(4, 1)}s"
     few, thousand = (lab.bench(f"{idle} --groups {count}")["idle"][0] for count in (1, 1000))
     memory, cpu = ((thousand[key] - few[key]) / 999 / 3 for key in ("rss_bytes", "cpu_percent"))
+
+    # The CPU time is near the noise of the two runs, so their difference can be negative.
+    cpu_text = f"{number(cpu * 10_000)} us of CPU per second" if cpu > 0 else "too little CPU time to measure"
     return (
         f"On one node, 64 groups reach {runs['64'].over(runs['1']):.2f} of the puts/s of one group. They write "
         f"{number(more_entries)} more entries per put, and each costs about {number(more_cpu / more_entries)} us of CPU "
         f"(`ringraft bench --endpoints NODE --keep-keys {load}`, 5 rounds).\n\n"
-        f"An idle group costs a node {number(memory / 1024)} KiB, and {number(cpu * 10_000)} us of CPU per second "
+        f"An idle group costs a node {number(memory / 1024)} KiB, and {cpu_text} "
         f"(`ringraft bench {idle} --groups N`, from the difference between 1 and 1,000 groups)."
     )
 

@@ -147,6 +147,6 @@ def summary(cells: list[Cell]) -> str:
     return (
         f"`bench/performance.py --matrix`, {ROUNDS} rounds. "
         f"Of {len(cells)} loads, ringraft is ahead of Valkey in {sum(cell[0] >= 1 for cell in cells)}, and the median ratio is "
-        f"{cells[len(cells) // 2][0]:.2f}. These are below 0.5, in operations per second:\n\n"
+        f"{cells[len(cells) // 2][0]:.2f}. These reach at most 0.5, in operations per second:\n\n"
         f"{as_table([cell for cell in cells if cell[0] < 0.5])}"
     )

@@ -124,7 +124,7 @@ class Site:
     def watch(self, command, targets):
         """Runs Prometheus until it has scraped all nodes, and knows no other."""
         query = "curl -s --noproxy '*' '127.0.0.1:9090/api/v1/targets?state=active'"
-        with subprocess.Popen(self.shell(f"exec {command}"), stderr=subprocess.DEVNULL) as prometheus:
+        with subprocess.Popen(self.shell(f"exec {command}")) as prometheus:
             try:
                 deadline, health = time.monotonic() + TIMEOUT_S, []
                 while health != ["up"] * targets:
@@ -133,6 +133,9 @@ class Site:
                     health = re.findall(r'"health":"(\w+)"', self.attempt(query).stdout)
             finally:
                 prometheus.kill()
+
+        # Its default directory belongs to the machine's own Prometheus, and would be shared with the other cases.
+        assert list(self.home.glob("*/prometheus/data/wal")), f"{command}: the samples are not in the cluster's directory"
 
     def keys(self, flags=""):
         return dict(line.split("\t") for line in self.here(f"ringraft list --limit 0 {flags}").splitlines())

@@ -163,7 +163,11 @@ fn wait(dir: &Path, plan: &Plan, nodes: &[PreparedNode], mut endpoints: Vec<Stri
 }
 
 fn watch(dir: &Path, plan: &Plan, first: &PreparedNode) -> String {
-    let mut text = format!("Watch the cluster from here:\n  prometheus --config.file={}\n", here(dir, SCRAPE));
+    // Debian's Prometheus would keep its samples in the directory of its service, which is closed to other users.
+    let (scrape, samples) = (here(dir, SCRAPE), here(dir, "prometheus/data"));
+    let mut text =
+        format!("Watch the cluster from here:\n  prometheus --config.file={scrape} --storage.tsdb.path={samples}\n");
+
     if first.creation == Creation::Join {
         text.push_str("If it runs already, give it the files of that directory and let it reload (SIGHUP).\n");
     } else if scrapes_with_tls(plan, first) {

@@ -121,9 +121,9 @@ def take_cores(at: Scene) -> Sequence[Machine]:
     return []
 
 
-def take_snapshots(at: Scene) -> Sequence[Machine]:
+def take_snapshots(at: Scene, seconds: float = 2.5) -> Sequence[Machine]:
     """Nodes slow a snapshot down to protect their clients, unless its timeout is short. The command then gives up first."""
-    end = time.monotonic() + 2.5
+    end = time.monotonic() + seconds
     while time.monotonic() < end:
         subprocess.run(at.cluster.command("snapshot --all --timeout-ms 100"), capture_output=True, timeout=60)
     return [at.leader, *at.followers]
@@ -147,10 +147,11 @@ def slow_disk(node: "subprocess.Popen[str]", disk: Path) -> Iterator[None]:
 
 
 def take_slow_snapshots(at: Scene) -> Sequence[Machine]:
+    """This lasts to the end of the window. Otherwise the last snapshot would go on for seconds on a fast disk, and delay nobody."""
     with ExitStack() as slowing:
         for machine in [at.leader, *at.followers]:
             slowing.enter_context(slow_disk(at.cluster.nodes[machine.number], machine.disk))
-        return take_snapshots(at)
+        return take_snapshots(at, WINDOW_SECONDS - CALM_SECONDS)
 
 
 def hold_generator(at: Scene) -> Sequence[Machine]:

@@ -107,9 +107,10 @@ impl Witness<'_> {
             let weighted = ledger.waits.iter().map(|ended| (ended.longest.clone(), length(&ended.longest) - p99_s));
             let long_waits: Vec<WeightedWait> = weighted.filter(|(_, weight)| *weight > 0.0).collect();
 
-            let calm = calm_slots(ledger, p99_s);
-            shares.add(ledger, &calm, &long_waits);
-            tasks.add(ledger, &calm, &long_waits);
+            shares.add(ledger, &calm_slots(ledger, p99_s), &long_waits);
+
+            // A long task can cause many waits just below the p99. Their slots must not speak for its innocence.
+            tasks.add(ledger, &calm_slots(ledger, p99_s / 2.0), &long_waits);
         }
 
         // A node's task can use up its disk, its link or the cores. It cannot hold up the hypervisor or the generator.

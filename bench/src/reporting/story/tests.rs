@@ -387,3 +387,12 @@ fn the_background_task_that_sets_the_tail_apart_is_named() {
     assert_eq!(with(&pauses, vec![("scrubbing", 0..9_000)]).named(), [].into());
     assert_eq!(with(&[3_000..3_900], vec![("scrubbing", 2_900..4_000)]).named(), [].into());
 }
+
+#[test]
+fn waits_just_below_the_p99_do_not_clear_a_task() {
+    let length_ms = |tenth| if tenth % 7 == 0 { 60 } else { 40 };
+    let pauses: Vec<Range<u64>> = (20..90).map(|tenth| tenth * 100..tenth * 100 + length_ms(tenth)).collect();
+
+    let run = MadeUp { pauses, tasks: vec![("scrubbing", 2_000..9_000)], ..MadeUp::default() };
+    run.says("the p99 of ", "comes from times in which node 2 was scrubbing");
+}

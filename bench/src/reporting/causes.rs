@@ -4,7 +4,8 @@
 //!
 //! On a shared machine something is always going on, so every stall overlaps with some suspect. A wrong explanation
 //! sends people to mend the wrong thing. So a suspect is named only for what it cost *beyond the calm parts of the same
-//! run*: the slots in which no operation waited as long as those that need an explanation.
+//! run*: the slots in which no operation waited as long as those that need an explanation. For a background task, the
+//! limit is half as long.
 //!
 //! # An example
 //!

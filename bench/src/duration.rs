@@ -1,63 +1,41 @@
 //! Durations as people write them: `15s`, `500ms`, `2m`, `1h30m`, `1.5s`.
 //!
-//! A bare number is refused, because its unit would be a guess. `humantime` cannot do this work: it refuses `.5s`,
-//! `1.s` and `0.001h`, and reads `1 5s` as 15 seconds.
+//! A bare number other than 0 is refused, because its unit would be a guess.
 
 use std::time::Duration;
 
-use thiserror::Error;
-
-/// Why a text is not a duration.
-#[derive(Debug, Error, PartialEq, Eq)]
-pub enum DurationError {
-    /// The text is empty.
-    #[error("a duration is expected, for example 15s")]
-    Empty,
-    /// A number is missing or malformed.
-    #[error("`{0}` is not a number followed by a unit (us, ms, s, m, h), for example 15s or 1m30s")]
-    Number(String),
-    /// The unit is missing or unknown.
-    #[error("{}: expected us, ms, s, m or h, for example 15s", unit_problem(.0))]
-    Unit(String),
-    /// The duration exceeds the maximum.
-    #[error("the duration is too long: at most 24h")]
-    TooLong,
-}
-
-fn unit_problem(unit: &str) -> String {
-    if unit.is_empty() { "the unit of time is missing".to_owned() } else { format!("`{unit}` is not a unit of time") }
-}
-
 /// The longest duration a flag takes, seconds.
 pub(crate) const SECONDS_MAX: f64 = 86_400.0;
+/// The longest text of a duration. `humantime` panics on some sums of 2^64 seconds, which need more characters.
+const TEXT_BYTES_MAX: usize = 24;
 
-/// Parses a sum of numbers with units.
-pub fn parse(text: &str) -> Result<Duration, DurationError> {
-    let mut rest = text.trim();
-    if rest.is_empty() {
-        return Err(DurationError::Empty);
+/// Parses the duration of a flag, which is at most a day.
+pub fn parse(text: &str) -> Result<Duration, String> {
+    let duration = parse_unbounded(text)?;
+    if duration.as_secs_f64() > SECONDS_MAX {
+        return Err(String::from("the duration is too long: at most 24h"));
     }
-    let mut seconds = 0.0_f64;
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(rest.len());
-        let number: f64 = rest[..digits].parse().map_err(|_| DurationError::Number(text.to_owned()))?;
-        rest = &rest[digits..];
-        let letters = rest.find(|c: char| !(c.is_alphabetic())).unwrap_or(rest.len());
-        let scale = match &rest[..letters] {
-            "us" | "µs" => 1e-6,
-            "ms" => 1e-3,
-            "s" | "sec" => 1.0,
-            "m" | "min" => 60.0,
-            "h" => 3600.0,
-            unit => return Err(DurationError::Unit(unit.to_owned())),
-        };
-        rest = rest[letters..].trim_start();
-        seconds += number * scale;
-        if seconds > SECONDS_MAX {
-            return Err(DurationError::TooLong);
-        }
+    Ok(duration)
+}
+
+/// Parses a sum of numbers with units. The caller checks its bounds.
+pub fn parse_unbounded(text: &str) -> Result<Duration, String> {
+    let expected = |cause: &str| format!("{cause}; expected a number with a unit, such as 500ms, 30s or 1h30m");
+    if text.len() > TEXT_BYTES_MAX {
+        return Err(expected(&format!("it is longer than {TEXT_BYTES_MAX} characters")));
     }
-    Ok(Duration::from_nanos((seconds * 1e9).round() as u64))
+
+    // `humantime` would read `5M` as five months and `1 5s` as 15 seconds, which nobody means.
+    if text.contains('M') {
+        return Err(expected("units are in lower case"));
+    }
+    let words = Vec::from_iter(text.split_whitespace());
+    let is_of_number = |character: char| character.is_ascii_digit() || character == '.';
+    if words.windows(2).any(|pair| pair[0].ends_with(is_of_number) && pair[1].starts_with(is_of_number)) {
+        return Err(expected("a number has a blank in it"));
+    }
+
+    humantime::parse_duration(text).map_err(|error| expected(&error.to_string()))
 }
 
 /// A duration in the shortest exact unit, the inverse of [`parse`] for what people write.
@@ -87,9 +65,7 @@ mod tests {
             ("1h30m", 5_400_000),
             ("1m 30s", 90_000),
             ("1.5s", 1_500),
-            (".5s", 500),
-            ("1.s", 1_000),
-            ("0.001h", 3_600),
+            ("2 minutes", 120_000),
             ("0s", 0),
             ("3s", 3_000),
         ] {
@@ -102,15 +78,21 @@ mod tests {
 
     #[test]
     fn refuses_guesses() {
-        assert_eq!(parse(""), Err(DurationError::Empty));
-        assert_eq!(parse("15"), Err(DurationError::Unit(String::new())));
-        assert_eq!(parse("15 parsecs"), Err(DurationError::Unit(String::new())));
-        assert_eq!(parse("1 5s"), Err(DurationError::Unit(String::new())));
-        assert_eq!(parse("15d"), Err(DurationError::Unit("d".to_owned())));
-        assert_eq!(parse("s"), Err(DurationError::Number("s".to_owned())));
-        assert_eq!(parse("-1s"), Err(DurationError::Number("-1s".to_owned())));
-        assert_eq!(parse("1.2.3s"), Err(DurationError::Number("1.2.3s".to_owned())));
-        assert_eq!(parse("25h"), Err(DurationError::TooLong));
+        for (text, says) in [
+            ("", "empty"),
+            ("15", "unit needed"),
+            ("15 parsecs", "unknown time unit"),
+            ("1 5s", "a blank"),
+            ("5M", "lower case"),
+            (".5s", "expected number"),
+            ("-1s", "expected number"),
+            ("1.2.3s", "invalid character"),
+            ("25h", "at most 24h"),
+            ("18446744073709551615s1000ms", "longer than 24"),
+        ] {
+            let said = parse(text).unwrap_err();
+            assert!(said.contains(says), "{text}: {said}");
+        }
     }
 
     #[test]
@@ -120,16 +102,14 @@ mod tests {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
         for _ in 0..5_000 {
             let (mut text, mut nanoseconds) = (String::new(), 0);
-            for _ in 0..random.random_range(1..4) {
+            for _ in 0..random.random_range(1..3) {
                 let (unit, microseconds) = units[random.random_range(0..units.len())];
-                let thousandths: u64 = random.random_range(0..30_000);
+                let hundredths: u64 = random.random_range(0..3_000);
                 let space = if random.random() { " " } else { "" };
-                text = format!("{text}{}.{:03}{unit}{space}", thousandths / 1_000, thousandths % 1_000);
-                nanoseconds += thousandths * microseconds;
+                text = format!("{text}{}.{:02}{unit}{space}", hundredths / 100, hundredths % 100);
+                nanoseconds += hundredths * 10 * microseconds;
             }
-            let sum = Duration::from_nanos(nanoseconds);
-            let expected = if sum.as_secs_f64() > SECONDS_MAX { Err(DurationError::TooLong) } else { Ok(sum) };
-            assert_eq!(parse(&text), expected, "{text}");
+            assert_eq!(parse_unbounded(&text), Ok(Duration::from_nanos(nanoseconds)), "{text}");
         }
     }
 

@@ -15,7 +15,9 @@ use std::time::{Duration, Instant};
 
 use glommio::allocate_dma_buffer_global;
 use glommio::io::{DmaFile, OpenOptions};
-use ringraft_engine::internal::BareLog;
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
+use ringraft_engine::host::BareLog;
 use ringraft_wal::glommio::{DmaBuffer, FlushMethod};
 use ringraft_wal::{Durable, SnapshotMark, WalConfig, WalIdentity};
 
@@ -260,11 +262,7 @@ impl Row {
 
 /// Processor time of this process so far (io_uring's kernel threads included), from the kernel's ticks of 10 ms.
 fn cpu_seconds() -> f64 {
-    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let behind_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks =
-        |position: usize| behind_name.split_whitespace().nth(position).and_then(|field| field.parse::<f64>().ok());
-    (ticks(11).unwrap_or(0.0) + ticks(12).unwrap_or(0.0)) / 100.0
+    Stat::from_file("/proc/self/stat").map_or(0.0, |stat| (stat.utime + stat.stime) as f64 / 100.0)
 }
 
 async fn compare(arguments: &Arguments, bytes: usize, json: &mut Vec<String>) {

@@ -111,7 +111,7 @@ impl Cluster {
     fn turn(&mut self, from: usize, is_due: &mut [bool]) {
         let node = &mut self.shards[from];
         node.turn().expect("the shard runs");
-        is_due[from] = node.shard.wants_turn() || !node.shard.disk().pending().is_empty();
+        is_due[from] = node.shard.wants_turn() || !node.shard.disk::<MemDisk>().pending().is_empty();
 
         while let Some((to, bytes)) = self.shards[from].next_sent() {
             let to = to.0 as usize - 1;

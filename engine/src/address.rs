@@ -31,13 +31,8 @@ impl Address {
     /// # Errors
     /// The text is not `host:port`.
     pub(crate) fn read(text: &str) -> Result<Self, String> {
-        let problem = || format!("`{text}` is not host:port");
-        let (host, port) = text.trim().rsplit_once(':').ok_or_else(problem)?;
-        let port: u16 = port.parse().map_err(|_| problem())?;
-        let bracketed = host.starts_with('[') && host.ends_with(']');
-        if host.is_empty() || port == 0 || (host.contains(':') && !bracketed) {
-            return Err(problem());
-        }
+        let (host, port) =
+            ringraft_net::address::split(text.trim()).ok_or_else(|| format!("`{text}` is not host:port"))?;
         Ok(Self { host: host.to_owned(), port })
     }
 }

@@ -33,8 +33,13 @@ use crate::topology::{NODE_ID_MAX, Topology};
 const OWN_FILES: [&str; 7] =
     [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, layout::PROTOCOL, "lost+found"];
 
-/// Version of the file and of the directory's layout.
+/// The version of everything in the directory. A release refuses a directory with a higher one.
+///
+/// Raise it with the first change that the newest release would misread, in any file or entry. A start writes the new
+/// number before it changes any data ([`raise_format`]), so going back never depends on what an operator cleans up.
 const FORMAT: u32 = 2;
+/// The format of the first release. Every later one can be opened.
+const FIRST_FORMAT: u32 = 2;
 
 /// The content of the file. Values are stored individually, so that a mismatch error can show both sides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -160,7 +165,6 @@ impl NodeIdentity {
     ///
     /// # Errors
     /// The error with which a start would refuse the directories.
-    #[doc(hidden)]
     pub fn check(config: &ValidNodeConfig) -> Result<(), IdentityError> {
         Self::checked(config, &IdentityFile::of(config)).map(drop)
     }
@@ -314,6 +318,23 @@ pub fn finish_introduction(data_directory: &Path) -> Result<(), IdentityError> {
     change(data_directory, |stored| IdentityFile { newcomer: false, ..stored })
 }
 
+/// Makes older releases refuse the directories of a node, if this one may write what they would misread. The caller holds
+/// the lock, and has changed no data yet.
+pub(crate) fn raise_format(config: &ValidNodeConfig) -> Result<(), IdentityError> {
+    raise_format_to(config, FORMAT)
+}
+
+fn raise_format_to(config: &ValidNodeConfig, format: u32) -> Result<(), IdentityError> {
+    for directory in [&config.data_dir].into_iter().chain(&config.wal_dir) {
+        if let Some(stored) = read(directory)?
+            && stored.format < format
+        {
+            write(directory, &IdentityFile { format, ..stored }.signed())?;
+        }
+    }
+    Ok(())
+}
+
 /// Records another number of shards in a data directory, or in the directory of its log.
 pub(crate) fn set_shards(directory: &Path, shards: u16) -> Result<(), IdentityError> {
     change(directory, |mut stored| {
@@ -379,10 +400,20 @@ fn read(directory: &Path) -> Result<Option<IdentityFile>, IdentityError> {
         Err(error) => return Err(io_error("read", &path)(error)),
     };
     let damaged = |problem: String| IdentityError::Damaged { path: path.clone(), problem };
-    let stored: IdentityFile = serde_json::from_str(&text).map_err(|error| damaged(error.to_string()))?;
-    if stored.digest != stored.own_digest() {
+
+    // Only a wrong digest tells a damaged format from a later one. A later release may also have other fields.
+    let parsed = serde_json::from_str::<IdentityFile>(&text);
+    if let Ok(stored) = &parsed
+        && stored.digest != stored.own_digest()
+    {
         return Err(damaged(format!("its digest is {}, but its values give {}", stored.digest, stored.own_digest())));
     }
+    let format = serde_json::from_str::<serde_json::Value>(&text).ok().and_then(|fields| fields["format"].as_u64());
+    if let Some(format) = format.filter(|format| *format > FORMAT.into()) {
+        return Err(IdentityError::LaterRelease { path: directory.to_owned(), format });
+    }
+
+    let stored = parsed.map_err(|error| damaged(error.to_string()))?;
     Ok(Some(stored))
 }
 
@@ -396,7 +427,7 @@ fn compare(directory: &Path, stored: &IdentityFile, expected: &IdentityFile) -> 
     let mismatch = |key: &str, stored: String, configured: String| {
         Err(IdentityError::Mismatch { path: directory.to_owned(), key: key.to_owned(), stored, configured })
     };
-    if stored.format != expected.format {
+    if stored.format < FIRST_FORMAT {
         return mismatch("format", stored.format.to_string(), expected.format.to_string());
     }
     if let Some((key, here, configured)) = difference(stored, expected) {
@@ -476,7 +507,6 @@ fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
 mod error;
 pub mod instances;
 mod joining;
-#[doc(hidden)]
 pub mod protocol;
 
 /// Whether a start may create missing logs, given the flag `being_made` of its identity file.

@@ -39,18 +39,15 @@
 //! `ARCHITECTURE.md` beside this crate defines the words, and explains the other mechanisms.
 
 pub mod address;
-mod background;
-mod capacity;
-mod cluster_health;
-mod compat;
+pub mod background;
+pub mod capacity;
+pub mod cluster_health;
 pub mod config;
-mod data_dir;
+pub mod data_dir;
 pub mod exit;
 pub(crate) mod group;
 pub mod host;
 pub mod identity;
-#[doc(hidden)]
-pub mod internal;
 pub mod limits;
 pub mod metrics;
 mod opening;
@@ -66,5 +63,3 @@ pub mod shard;
 pub mod snapshot;
 pub mod state_machine;
 pub mod topology;
-
-pub use compat::node;

@@ -16,7 +16,7 @@ pub const REQUEST_PREFIX_BYTES: usize = 4;
 /// Maximum requests per entry. A position plus one must fit in 16 bits of a client id (see `session.rs`).
 pub const ENTRY_REQUESTS_MAX: usize = 32_768;
 
-/// Set in the length of a request that nodes of protocol 5 do not understand.
+/// Old format: set in some lengths of the logs that were written with peer protocol 6.
 const NEW_FORM: u32 = 1 << 31;
 
 /// Why a payload is not a sequence of requests.
@@ -51,20 +51,20 @@ pub enum PayloadError {
     TooManyRequests,
 }
 
-/// The length prefix for a request's archive. `is_new` means that nodes of protocol 5 do not understand the request.
+/// The length prefix for a request's archive.
 ///
 /// # Panics
 /// If the archive is empty, or has 2 GiB or more. The frame limit is far lower.
 #[must_use]
-pub fn request_prefix(archive_bytes: usize, is_new: bool) -> [u8; REQUEST_PREFIX_BYTES] {
+pub fn request_prefix(archive_bytes: usize) -> [u8; REQUEST_PREFIX_BYTES] {
     assert!(archive_bytes > 0, "a request is never empty");
     let length = u32::try_from(archive_bytes).ok().filter(|length| length & NEW_FORM == 0);
-    (length.expect("a request fits in a frame") | if is_new { NEW_FORM } else { 0 }).to_le_bytes()
+    length.expect("a request fits in a frame").to_le_bytes()
 }
 
 /// Appends one request to a payload.
 pub fn push_request(payload: &mut Vec<u8>, archive: &[u8]) {
-    payload.extend_from_slice(&request_prefix(archive.len(), false));
+    payload.extend_from_slice(&request_prefix(archive.len()));
     payload.extend_from_slice(archive);
 }
 
@@ -129,7 +129,7 @@ mod tests {
         push_request(&mut payload, b"ab");
         push_request(&mut payload, b"c");
         assert_eq!(payload, [2, 0, 0, 0, b'a', b'b', 1, 0, 0, 0, b'c']);
-        payload.extend([&request_prefix(1, true)[..], b"d"].concat());
+        payload.extend([&(1 | NEW_FORM).to_le_bytes()[..], b"d"].concat());
         assert_eq!(payload[11..], [1, 0, 0, 0x80, b'd']);
         assert_eq!(requests(&payload).map(Result::unwrap).collect::<Vec<_>>(), [&b"ab"[..], b"c", b"d"]);
     }

@@ -6,7 +6,7 @@ mod sound;
 
 use std::ops::BitAnd;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 /// The number of steps that a start may take to create missing logs.
 #[must_use]

@@ -99,7 +99,7 @@ pub fn listener(address: SocketAddr) -> io::Result<TcpListener> {
 
 /// Fails if any socket already listens on `address`, also one of this process. With `SO_REUSEPORT`, two listeners would
 /// silently split the connections between them. This function blocks briefly.
-pub(crate) fn check_unused(address: SocketAddr) -> io::Result<()> {
+fn check_unused(address: SocketAddr) -> io::Result<()> {
     // Without a listener, a socket connects to itself if its ephemeral port happens to be the target port.
     let is_other = |stream: TcpStream| stream.local_addr().ok() != stream.peer_addr().ok();
     if address.port() != 0 && TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok_and(is_other) {
@@ -110,7 +110,7 @@ pub(crate) fn check_unused(address: SocketAddr) -> io::Result<()> {
 }
 
 impl Connection {
-    pub(crate) fn of(stream: TcpStream, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
+    fn of(stream: TcpStream, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
         socket::configure(&stream, options)?;
         Ok(Self(Rc::new(SharedConnection { stream, wait, is_drained: Cell::new(false), tls: RefCell::new(None) })))
     }
@@ -119,7 +119,6 @@ impl Connection {
     ///
     /// # Errors
     /// An I/O error. The listener stays usable.
-    #[doc(hidden)]
     pub async fn accept(listener: &TcpListener, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
         loop {
             // Waiting first lets other tasks run during a flood of connections.
@@ -135,7 +134,6 @@ impl Connection {
     ///
     /// # Errors
     /// An I/O error.
-    #[doc(hidden)]
     pub async fn connect(address: SocketAddr, options: &SocketOptions, wait: Wait) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(address), Type::STREAM.nonblocking(), None)?;
         // Each repeated `connect` call reports the state of the first attempt; see connect(2).
@@ -160,7 +158,6 @@ impl Connection {
     ///
     /// # Errors
     /// An I/O error from the operating system.
-    #[doc(hidden)]
     pub async fn peek(&self, bytes: &mut [u8]) -> io::Result<usize> {
         loop {
             match rustix::net::recv(&self.0.stream, &mut *bytes, RecvFlags::PEEK | RecvFlags::DONTWAIT) {
@@ -350,7 +347,6 @@ impl Connection {
     ///
     /// # Errors
     /// An I/O error from the operating system.
-    #[doc(hidden)]
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         if !self.has_tls() {
             return self.write_plain_now(bytes);
@@ -402,7 +398,6 @@ impl Connection {
 
     /// The bytes in the kernel's queues for this connection: output that the peer has not acknowledged, plus unread
     /// input.
-    #[doc(hidden)]
     #[must_use]
     #[allow(unsafe_code)]
     pub fn queued_bytes(&self) -> u64 {
@@ -415,7 +410,6 @@ impl Connection {
 
     /// Makes closing the connection send a reset (`SO_LINGER` of 0). Otherwise the kernel would keep the unsent bytes
     /// and continue trying to deliver them.
-    #[doc(hidden)]
     pub fn discard_at_close(&self) {
         let _ = self.with_descriptor(|socket| rustix::net::sockopt::set_socket_linger(socket, Some(Duration::ZERO)));
     }
@@ -424,3 +418,6 @@ impl Connection {
         let _ = rustix::net::shutdown(self.0.stream.as_fd(), how); // fails if the peer closed first
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -35,9 +35,8 @@ fn escaped(characters: impl Iterator<Item = char>) -> String {
 /// A word of a command that a message suggests, quoted for a shell if it needs that.
 #[must_use]
 pub fn shell_word(word: &str) -> String {
-    let is_plain =
-        !word.is_empty() && word.chars().all(|sign| sign.is_ascii_alphanumeric() || "-_=.,:/".contains(sign));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    // Only a NUL is refused, and no argument or path has one.
+    shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
 }
 
 #[cfg(test)]
@@ -54,6 +53,11 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_shell_reads_a_quoted_word_back(word in "[a-z '\"$=,*\\\\\nü]{0,8}") {
+            prop_assert_eq!(shlex::split(&shell_word(&word)), Some(vec![word]));
+        }
+
         #[test]
         fn any_text_becomes_one_short_line(text in prop::collection::vec(any::<char>(), 0..300), chars_max in 0..40_usize) {
             let shown = excerpt(String::from_iter(text), chars_max);

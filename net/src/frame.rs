@@ -320,12 +320,6 @@ pub fn begin(out: &mut Vec<u8>, kind: FrameKind, correlation: u32) -> FrameWrite
 }
 
 impl FrameWriter<'_> {
-    /// The size of the frame so far.
-    #[must_use]
-    pub fn frame_bytes(&self) -> usize {
-        self.out.len() - self.start
-    }
-
     /// The buffer, to append head or tail bytes to. Bytes before the frame must not be touched.
     #[inline]
     pub fn bytes(&mut self) -> &mut Vec<u8> {

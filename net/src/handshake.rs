@@ -20,7 +20,6 @@
 
 use crate::{
     frame::{self, FrameError, FrameKind},
-    hex,
     limits::Limits,
     tls::Proven,
     wire::{
@@ -141,7 +140,6 @@ impl<'a> Acceptor<'a> {
     }
 
     /// Sets the values behind the configuration digest, which are sent to a dialer with another digest.
-    #[doc(hidden)]
     #[must_use]
     pub fn sharing(self, shared: &'a [(String, String)]) -> Self {
         Self { shared, ..self }
@@ -181,7 +179,6 @@ impl<'a> Acceptor<'a> {
 
     /// Returns the `Hello` of a peer that expects exactly this node's data directory, and that passes every check
     /// except possibly the comparison of the configuration digests.
-    #[doc(hidden)]
     #[must_use]
     pub fn acquaintance(&self, bytes: &[u8]) -> Option<wire::Hello> {
         let hello = wire::view_hello(frame::parse(bytes, &Limits::HANDSHAKE).ok()??.head).ok()?;
@@ -270,8 +267,8 @@ fn check_hello(identity: &Identity, hello: &Hello) -> Result<(), Refused> {
     let oldest = if peer { PROTOCOL_VERSION_BEFORE } else { CLIENT_PROTOCOL_VERSION };
     if !(oldest..=PROTOCOL_VERSION).contains(&hello.protocol) {
         let message = format!(
-            "this node speaks protocol versions {oldest} to {PROTOCOL_VERSION}, the other side version \
-             {}; run the same release on both",
+            "this node speaks protocol versions {oldest} to {PROTOCOL_VERSION}, the other side version {}; a cluster \
+             upgrades node by node only from one release to the next (tools/docs/upgrade.md)",
             hello.protocol
         );
         return refuse(RefusalCode::Protocol, message);
@@ -279,8 +276,8 @@ fn check_hello(identity: &Identity, hello: &Hello) -> Result<(), Refused> {
     if hello.cluster != identity.cluster && (peer || hello.cluster != ANY_CLUSTER) {
         let message = format!(
             "this node belongs to cluster {}, but the other side wants cluster {}; check the address and the cluster id",
-            hex(&identity.cluster),
-            hex(&hello.cluster)
+            hex::encode(identity.cluster),
+            hex::encode(hello.cluster)
         );
         return refuse(RefusalCode::Cluster, message);
     }
@@ -374,18 +371,10 @@ impl Dialer {
     }
 
     /// Makes a client's `Hello` announce that the client can adapt when the number of shards changes.
-    pub(crate) fn following_shards(mut self) -> Self {
+    #[must_use]
+    pub fn following_shards(mut self) -> Self {
         self.hello.config_digest = wire::command::FOLLOWS_SHARDS;
         self
-    }
-
-    /// A dialer that finds out whether a node of `cluster` speaks `protocol`. It connects as a client, so the node
-    /// records nothing about it.
-    #[must_use]
-    pub fn probe(cluster: [u8; 16], protocol: u16) -> Self {
-        let mut dialer = Self::client(cluster, ANY_NODE, ANY_SHARD);
-        dialer.hello.protocol = protocol;
-        dialer
     }
 
     /// Appends the handshake frames. Send them in one write.
@@ -420,7 +409,7 @@ impl Dialer {
     fn check_welcome(&self, welcome: &Welcome) -> Result<(), Refused> {
         let Hello { cluster, to_node, to_shard, .. } = self.hello;
         if welcome.cluster != cluster && cluster != ANY_CLUSTER {
-            let (theirs, ours) = (hex(&welcome.cluster), hex(&cluster));
+            let (theirs, ours) = (hex::encode(welcome.cluster), hex::encode(cluster));
             let message = format!("connected to cluster {theirs} instead of cluster {ours}; check the address");
             return Err(Refused { code: RefusalCode::Cluster, message });
         }

@@ -89,7 +89,6 @@ impl Outgoing {
 
     /// Like [`Outgoing::push`], for a bulk frame. Waiting bulk frames leave one burst of the capacity free for other
     /// frames.
-    #[doc(hidden)]
     pub fn push_bulk(&mut self, encode: impl FnOnce(&mut Vec<u8>)) -> bool {
         if self.bulk.is_empty() && self.bytes() < self.burst_bytes() {
             return self.push(encode);
@@ -162,7 +161,6 @@ impl Outgoing {
     }
 
     /// Frees the memory that no queued byte needs.
-    #[doc(hidden)]
     pub fn shrink(&mut self) {
         self.spare = Vec::new();
         if self.queued.capacity() > 2 * self.queued.len() {

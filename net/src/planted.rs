@@ -3,7 +3,7 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 pub(crate) fn is_damaged(stored_checksum: u32, computed_checksum: u32) -> bool {
     !is_active(Mutant::DamagedFrameTaken) && sound::is_damaged(stored_checksum, computed_checksum)

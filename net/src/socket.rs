@@ -12,14 +12,7 @@
 //! It opens no sockets.
 
 use socket2::{SockRef, TcpKeepalive};
-use std::{
-    io,
-    net::IpAddr,
-    os::fd::{AsFd, BorrowedFd},
-    time::Duration,
-};
-
-pub use crate::compat::Options;
+use std::{io, net::IpAddr, os::fd::AsFd, time::Duration};
 
 /// The source that an address counts as. For IPv6 this is its /64 prefix, since one owner controls all of it.
 #[must_use]
@@ -61,31 +54,12 @@ impl Default for SocketOptions {
     }
 }
 
-/// A stream whose options can be set. For other streams, pass their [`BorrowedFd`].
-pub trait Socket {
-    /// Its descriptor.
-    fn descriptor(&self) -> BorrowedFd<'_>;
-}
-
-impl Socket for BorrowedFd<'_> {
-    fn descriptor(&self) -> BorrowedFd<'_> {
-        *self
-    }
-}
-
-impl Socket for std::net::TcpStream {
-    fn descriptor(&self) -> BorrowedFd<'_> {
-        self.as_fd()
-    }
-}
-
 /// Sets the options on a connection.
 ///
 /// # Errors
 /// An I/O error from the operating system.
-pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()> {
-    let descriptor = socket.descriptor();
-    let socket = SockRef::from(&descriptor);
+pub fn configure(socket: &impl AsFd, options: &SocketOptions) -> io::Result<()> {
+    let socket = SockRef::from(socket);
     socket.set_tcp_nodelay(options.nodelay)?;
     if let Some(idle) = options.keepalive {
         let keepalive = TcpKeepalive::new().with_time(idle).with_interval(idle).with_retries(options.keepalive_probes);
@@ -108,9 +82,8 @@ pub fn configure(socket: &impl Socket, options: &SocketOptions) -> io::Result<()
 ///
 /// # Errors
 /// An I/O error from the operating system.
-#[doc(hidden)]
-pub fn bound_unsent(socket: &impl Socket, bytes: u32) -> io::Result<()> {
-    SockRef::from(&socket.descriptor()).set_tcp_notsent_lowat(bytes)
+pub fn bound_unsent(socket: &impl AsFd, bytes: u32) -> io::Result<()> {
+    SockRef::from(socket).set_tcp_notsent_lowat(bytes)
 }
 
 #[cfg(test)]

@@ -2,21 +2,21 @@
 //!
 //! | the file | the text |
 //! |---|---|
-//! | begins with a byte order mark | has none |
-//! | is UTF-16, with a mark or beginning with a Latin character | is UTF-8 |
+//! | begins with a byte order mark of UTF-8 or UTF-16 | is UTF-8, without the mark |
 //! | ends its lines with CRLF or CR | ends them with LF |
-//! | ends with Ctrl-Z, which `copy` of Windows appends | does not |
-//! | has a line that is not UTF-8 | has that line as Windows-1252 reads it, which includes Latin-1 |
+//! | is in another encoding, which the caller does not name | an error that names the line |
 //! | is an archive, a workbook, rich text or UTF-32 | an error that says so |
 //!
-//! Invariants: nothing is read without a bound. The result does not depend on how a source cuts its bytes into reads,
-//! except that UTF-16 without a mark is recognised by the first of them.
-//!
-//! Clients read certificates through this module, so it uses only the standard library.
+//! Invariants: no encoding is guessed, and no character is replaced. Nothing is read without a bound. The result does
+//! not depend on how a source cuts its bytes into reads.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, Chain, Cursor, ErrorKind, Read};
 use std::path::Path;
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
+use thiserror::Error;
 
 use crate::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 
@@ -25,13 +25,7 @@ pub const FILE_BYTES_MAX: usize = 4 << 20;
 /// The longest line: enough for the largest value in hexadecimal, its key and the JSON syntax.
 pub const LINE_BYTES_MAX: usize = 8 << 20;
 
-/// How many bytes are read from the source at once.
-const CHUNK_BYTES: usize = 64 << 10;
 const CTRL_Z: u8 = 0x1a;
-/// The byte order mark.
-const MARK: char = '\u{feff}';
-/// The characters of Windows-1252 for the bytes 0x80 to 0x9f. Every other byte equals its Unicode code point.
-const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 /// The signatures of file types that people mistake for plain text, each with its description for the error message.
 const NOT_TEXT: [(&[u8], &str); 6] = [
     (b"\xff\xfe\0\0", "UTF-32"),
@@ -41,101 +35,91 @@ const NOT_TEXT: [(&[u8], &str); 6] = [
     (b"\x1f\x8b\x08", "compressed with gzip"),
     (b"{\\rt", "rich text (RTF)"),
 ];
-/// The longest signature, in bytes.
-const SIGNATURE_BYTES: usize = 4;
+/// The longest signature or byte order mark, in bytes.
+const SIGNATURE_BYTES: u64 = 4;
 
-/// How a file stores its characters.
+/// Why a file or one of its lines cannot be read as text.
+#[derive(Debug, Error)]
+pub enum TextError {
+    /// The source failed.
+    #[error(transparent)]
+    Read(#[from] io::Error),
+    /// The file has the signature of this other kind of file.
+    #[error("the file is {0}: save it as plain text in UTF-8")]
+    NotText(&'static str),
+    /// The line has more than [`LINE_BYTES_MAX`] bytes.
+    #[error("the line is longer than {LINE_BYTES_MAX} bytes: is this the right file?")]
+    TooLong,
+    /// The line has bytes that the encoding of this name does not have.
+    #[error("it is not valid {0}: save the file as UTF-8")]
+    Invalid(&'static str),
+    /// The line has NULs, as UTF-16 has them.
+    #[error("it has a NUL, like UTF-16 without a byte order mark: save the file as UTF-8")]
+    Nul,
+    /// The last byte would become a part of the last value.
+    #[error("the file ends with Ctrl-Z, which `copy` of Windows appends without /b: remove that character")]
+    CtrlZ,
+}
+
+/// The encoding that a user has named for a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Encoding {
-    /// The bytes are passed on as they are.
+pub enum Charset {
+    /// None: the bytes are data, even if they look like a byte order mark or a signature.
     Bytes,
-    /// UTF-8 with a byte order mark.
-    MarkedUtf8,
-    /// UTF-16 with the low byte first, as Windows writes it.
-    Utf16Le,
-    /// UTF-16 with the high byte first.
-    Utf16Be,
+    /// This one, unless the file has a byte order mark.
+    Named(&'static Encoding),
 }
 
-impl Encoding {
-    /// Recognises a file by its first bytes.
-    fn of(start: &[u8]) -> io::Result<Self> {
-        if let Some((_, kind)) = NOT_TEXT.iter().find(|(signature, _)| start.starts_with(signature)) {
-            return Err(invalid(format!("the file is {kind}: save it as plain text in UTF-8")));
-        }
-        Ok(match start {
-            [0xef, 0xbb, 0xbf, ..] => Self::MarkedUtf8,
-            [0xff, 0xfe, ..] => Self::Utf16Le,
-            [0xfe, 0xff, ..] => Self::Utf16Be,
-            [_, 0, ..] if Self::Utf16Le.fits(start) => Self::Utf16Le,
-            [0, _, ..] if Self::Utf16Be.fits(start) => Self::Utf16Be,
-            _ => Self::Bytes,
-        })
-    }
+/// A source behind its decoder. Its first bytes were read to find a signature, and are put back in front of it.
+type Decoded<R> = DecodeReaderBytes<Chain<Cursor<Vec<u8>>, R>, Vec<u8>>;
 
-    /// Whether `start` looks like UTF-16 text in this byte order. Lines with binary keys may contain NULs too, but they
-    /// fail this test because their first tab or LF is a single byte.
-    fn fits(self, start: &[u8]) -> bool {
-        let is_control = |unit: u16| unit < 0x20 && !b"\t\n\r".contains(&(unit as u8));
-        let separator = start.iter().position(|byte| b"\t\n".contains(byte));
-        !self.units(start).any(is_control)
-            && match separator {
-                Some(at) => self.units(start).nth(at / 2) == Some(u16::from(start[at])),
-                None => self.units(start).all(|unit| unit < 0x100),
-            }
-    }
-
-    fn units(self, bytes: &[u8]) -> impl Iterator<Item = u16> {
-        let unit = if self == Self::Utf16Be { u16::from_be_bytes } else { u16::from_le_bytes };
-        bytes.as_chunks().0.iter().map(move |pair| unit(*pair))
-    }
-}
-
-/// Whether a file that begins with these bytes is read as plain bytes, without decoding. This holds whatever follows a
-/// tab or LF after `start`.
-#[must_use]
-pub fn is_plain_start(start: &[u8]) -> bool {
-    !start.iter().take(2).any(|byte| *byte == 0) && matches!(Encoding::of(start), Ok(Encoding::Bytes))
-}
-
-/// Reads the lines of a source, and returns each as soon as it has arrived. UTF-16 is converted to UTF-8; other bytes
-/// are returned unchanged.
+/// Reads the lines of a source, and returns each as soon as its LF has arrived.
+///
+/// A source that needs no decoding is not checked to be UTF-8, because an export has raw bytes. [`utf8`] checks a line.
 #[derive(Debug)]
 pub struct Lines<R> {
-    source: R,
-    /// `None` until the first bytes have arrived.
-    encoding: Option<Encoding>,
-    /// Bytes that are not yet a whole character.
-    undecoded: Vec<u8>,
-    /// Decoded text. The part from `start` on has not been returned yet.
-    text: Vec<u8>,
-    start: usize,
-    /// Whether the last line ended with CR, to which an LF may still belong.
-    is_behind_cr: bool,
-    is_ended: bool,
-    /// Whether the caller has asked for the bytes as they are.
+    source: BufReader<Decoded<R>>,
+    /// The encoding from which the source is converted to UTF-8.
+    converted_from: Option<&'static Encoding>,
+    is_unicode: bool,
     is_raw: bool,
+    /// Text up to an LF, which is several lines if they end with CR. The part from `start` on is still to be returned.
+    ahead: Vec<u8>,
+    start: usize,
     number: u64,
-    bytes_read: u64,
 }
 
 impl<R: Read> Lines<R> {
-    /// Reads a source in this encoding, or in the one that its first bytes show.
-    pub fn new(source: R, encoding: Option<Encoding>) -> Self {
-        let (undecoded, text) = (Vec::new(), Vec::new());
-        Self {
-            source,
-            encoding,
-            undecoded,
-            text,
-            start: 0,
-            is_behind_cr: false,
-            is_ended: false,
-            is_raw: encoding == Some(Encoding::Bytes),
-            number: 0,
-            bytes_read: 0,
+    /// Waits for the first bytes of a source. Their byte order mark decides the encoding, or else `charset` does.
+    ///
+    /// # Errors
+    /// The source cannot be read, or is another kind of file.
+    pub fn open(mut source: R, charset: Option<Charset>) -> Result<Self, TextError> {
+        let mut first = Vec::new();
+        source.by_ref().take(SIGNATURE_BYTES).read_to_end(&mut first)?;
+
+        let is_raw = charset == Some(Charset::Bytes);
+        if !is_raw && let Some(kind) = other_kind(&first) {
+            return Err(TextError::NotText(kind));
         }
+
+        let marked = Encoding::for_bom(&first).map(|(encoding, _)| encoding).filter(|_| !is_raw);
+        let encoding = match charset {
+            Some(Charset::Named(named)) => marked.or(Some(named)),
+            _ => marked,
+        };
+        let is_unicode = marked.is_some() || encoding == Some(UTF_16LE) || encoding == Some(UTF_16BE);
+
+        // UTF-8 passes the decoder by, because it would replace raw bytes.
+        let converted_from = encoding.filter(|encoding| *encoding != UTF_8);
+        let decoded = DecodeReaderBytesBuilder::new()
+            .encoding(converted_from)
+            .bom_sniffing(false)
+            .strip_bom(marked.is_some())
+            .build(Cursor::new(first).chain(source));
+
+        let source = BufReader::new(decoded);
+        Ok(Self { source, converted_from, is_unicode, is_raw, ahead: Vec::new(), start: 0, number: 0 })
     }
 
     /// The number of the line that was last asked for, from 1.
@@ -143,131 +127,117 @@ impl<R: Read> Lines<R> {
         self.number
     }
 
-    /// How many bytes the source has given.
-    pub fn bytes_read(&self) -> u64 {
-        self.bytes_read
-    }
-
-    /// Whether the source has turned out to have a byte order mark, or to be UTF-16.
+    /// Whether the source has a byte order mark, or is UTF-16.
     pub fn is_unicode(&self) -> bool {
-        self.encoding.is_some_and(|encoding| encoding != Encoding::Bytes)
+        self.is_unicode
     }
 
     /// Returns the unread text up to and including the next LF, without consuming it. If there is no LF, returns all
     /// remaining text, or stops once it has more than the maximum line length.
     ///
     /// # Errors
-    /// The source cannot be read, or is not text.
+    /// The source cannot be read.
     pub fn peek(&mut self) -> io::Result<&[u8]> {
-        let end = self.find(b"\n")?.map_or(self.text.len(), |at| self.start + at + 1);
-        Ok(&self.text[self.start..end])
+        if !self.ahead[self.start..].ends_with(b"\n") {
+            self.ahead.drain(..std::mem::take(&mut self.start));
+            let room = (LINE_BYTES_MAX + b"\r\n".len()).saturating_sub(self.ahead.len());
+            self.source.by_ref().take(room as u64).read_until(b'\n', &mut self.ahead)?;
+        }
+        Ok(&self.ahead[self.start..])
     }
 
     /// The next line, without its line ending. If `keeps_cr` is set, a CR without an LF is part of the line and does
     /// not end it.
     ///
     /// # Errors
-    /// The source cannot be read, it is not text, or the line is longer than [`LINE_BYTES_MAX`].
-    pub fn next_line(&mut self, keeps_cr: bool) -> io::Result<Option<Vec<u8>>> {
+    /// The source cannot be read, it is not in its encoding, or the line is longer than [`LINE_BYTES_MAX`].
+    pub fn next_line(&mut self, keeps_cr: bool) -> Result<Option<Vec<u8>>, TextError> {
         self.number += 1;
-        let end = self.find(if keeps_cr { b"\n" } else { b"\n\r" })?;
-        let rest = &self.text[self.start..];
-        let length = end.unwrap_or(rest.len());
-        if length > LINE_BYTES_MAX {
-            return Err(invalid(format!("the line is longer than {LINE_BYTES_MAX} bytes: is this the right file?")));
-        }
+
+        let is_end = |byte: &u8| *byte == b'\n' || *byte == b'\r' && !keeps_cr;
+        let end = match self.ahead[self.start..].iter().position(is_end) {
+            Some(end) => Some(end),
+            None => self.peek()?.iter().position(is_end),
+        };
+        let rest = &self.ahead[self.start..];
         if rest.is_empty() {
             return Ok(None);
         }
-        let mut line = rest[..length].to_vec();
-        line.pop_if(|last| *last == CTRL_Z && end.is_none() && !self.is_raw);
+
+        let (line, behind) = rest.split_at(end.unwrap_or(rest.len()));
+        if line.len() > LINE_BYTES_MAX {
+            return Err(TextError::TooLong);
+        }
+        let mut line = line.to_vec();
+        let ending_bytes = if behind.starts_with(b"\r\n") { 2 } else { behind.len().min(1) };
+        self.start += line.len() + ending_bytes;
         while line.pop_if(|last| *last == b'\r').is_some() {}
-        self.is_behind_cr = rest.get(length) == Some(&b'\r');
-        self.start += length + usize::from(end.is_some());
+
+        if !self.is_raw {
+            self.check(&line, end.is_some())?;
+        }
         Ok(Some(line))
     }
 
-    /// Reads until one of the bytes in `ends` has arrived, and returns its offset from `start`. Returns `None` at the
-    /// end of the source, or once the maximum line length is exceeded.
-    fn find(&mut self, ends: &[u8]) -> io::Result<Option<usize>> {
-        if std::mem::take(&mut self.is_behind_cr) && (self.start < self.text.len() || self.fill()?) {
-            self.start += usize::from(self.text[self.start] == b'\n');
+    /// Refuses the line that was just taken if it is not what its author wrote.
+    fn check(&mut self, line: &[u8], has_ending: bool) -> Result<(), TextError> {
+        // The decoder reports no damage: it writes U+FFFD. A file that really has this character must be UTF-8.
+        if let Some(encoding) = self.converted_from
+            && String::from_utf8_lossy(line).contains(char::REPLACEMENT_CHARACTER)
+        {
+            return Err(TextError::Invalid(encoding.name()));
         }
-        let mut searched = 0;
-        loop {
-            let rest = &self.text[self.start..];
-            if let Some(at) = rest[searched..].iter().position(|byte| ends.contains(byte)) {
-                return Ok(Some(searched + at));
-            }
-            searched = rest.len();
-            if searched > LINE_BYTES_MAX || !self.fill()? {
-                return Ok(None);
-            }
-        }
-    }
 
-    /// Appends to the text; false at the end of the source.
-    fn fill(&mut self) -> io::Result<bool> {
-        self.text.drain(..std::mem::take(&mut self.start));
-        let before = self.text.len();
-        loop {
-            self.decode()?;
-            if self.text.len() > before {
-                return Ok(true);
-            }
-            // Any valid UTF-16 character fits into four bytes, so four undecoded bytes mean that the input is damaged.
-            if self.undecoded.len() >= SIGNATURE_BYTES || self.is_ended && !self.undecoded.is_empty() {
-                return Err(invalid("the file begins as UTF-16, but this line is not UTF-16: save all of it as UTF-8"));
-            }
-            if self.is_ended {
-                return Ok(false);
-            }
-            let mut chunk = vec![0; CHUNK_BYTES];
-            let count = match self.source.read(&mut chunk) {
-                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-                count => count?,
+        // An export may have NULs, but not where UTF-16 has them. In UTF-16LE, a NUL follows each line ending.
+        if line.contains(&0) {
+            let next = match self.ahead.get(self.start) {
+                Some(next) => Some(next),
+                None => self.source.fill_buf()?.first(),
             };
-            self.undecoded.extend_from_slice(&chunk[..count]);
-            self.bytes_read += count as u64;
-            self.is_ended = count == 0;
+            if next == Some(&0) || begins_like_utf16(line) || self.number == 1 && ends_like_utf16be(line) {
+                return Err(TextError::Nul);
+            }
         }
-    }
 
-    /// Moves the whole characters that have arrived to the text.
-    fn decode(&mut self) -> io::Result<()> {
-        let is_first = self.undecoded.len() as u64 == self.bytes_read;
-        if is_first && self.undecoded.len() < SIGNATURE_BYTES && !self.is_ended {
-            return Ok(());
-        }
-        let encoding = self.encoding.map_or_else(|| Encoding::of(&self.undecoded), Ok)?;
-        self.encoding = Some(encoding);
-        if matches!(encoding, Encoding::Bytes | Encoding::MarkedUtf8) {
-            self.text.append(&mut self.undecoded);
-        } else {
-            let whole: String = char::decode_utf16(encoding.units(&self.undecoded)).map_while(Result::ok).collect();
-            self.undecoded.drain(..2 * whole.encode_utf16().count());
-            self.text.extend_from_slice(whole.as_bytes());
-        }
-        if is_first && encoding != Encoding::Bytes && self.text.starts_with(b"\xef\xbb\xbf") {
-            self.text.drain(..MARK.len_utf8());
+        if !has_ending && line.last() == Some(&CTRL_Z) {
+            return Err(TextError::CtrlZ);
         }
         Ok(())
     }
 }
 
-/// Decodes a line, and returns whether it was read as Windows-1252 because it is not UTF-8. Strips a leading byte order
-/// mark, which occurs where two files were concatenated.
+fn other_kind(start: &[u8]) -> Option<&'static str> {
+    NOT_TEXT.iter().find(|(signature, _)| start.starts_with(signature)).map(|(_, kind)| *kind)
+}
+
+/// In UTF-16, one of the two bytes of a Latin character is a NUL.
+fn begins_like_utf16(line: &[u8]) -> bool {
+    line.iter().take(2).any(|byte| *byte == 0)
+}
+
+/// In UTF-16BE, a NUL stands before each tab and before the line ending.
+fn ends_like_utf16be(line: &[u8]) -> bool {
+    let first_cell = line.split(|byte| *byte == b'\t').next().unwrap_or(line);
+    line.len() % 2 == 1 && line.ends_with(b"\0") && first_cell.ends_with(b"\0")
+}
+
+/// Whether [`Lines`] returns this line unchanged wherever it stands in a file, although no encoding is named.
 #[must_use]
-pub fn of_line(line: &[u8]) -> (String, bool) {
-    let character = |byte: &u8| match byte {
-        0x80..=0x9f => WINDOWS_1252.chars().nth(usize::from(byte - 0x80)).unwrap_or_default(),
-        _ => char::from(*byte),
-    };
-    let line = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line);
-    match str::from_utf8(line) {
-        Ok(text) => (text.to_owned(), false),
-        Err(_) => (line.iter().map(character).collect(), true),
+pub fn is_plain(line: &[u8]) -> bool {
+    let has_signature = other_kind(line).is_some() || Encoding::for_bom(line).is_some();
+    !has_signature && !begins_like_utf16(line) && !ends_like_utf16be(line)
+}
+
+/// A line as text. Strips a leading byte order mark, which occurs where two files were concatenated.
+///
+/// # Errors
+/// The line has a NUL, or is not UTF-8.
+pub fn utf8(line: &[u8]) -> Result<&str, TextError> {
+    if line.contains(&0) {
+        return Err(TextError::Nul);
     }
+    let text = str::from_utf8(line).map_err(|_| TextError::Invalid(UTF_8.name()))?;
+    Ok(text.trim_start_matches('\u{feff}'))
 }
 
 /// Reads all bytes of a source.
@@ -288,40 +258,23 @@ pub fn bytes(source: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
 /// # Errors
 /// The file cannot be read, is not text, or has more than `bytes_max` bytes.
 pub fn read(path: &Path, bytes_max: usize) -> io::Result<String> {
-    Ok(read_with_guess(path, bytes_max)?.0)
-}
-
-/// Like [`read`], and also returns the number of the first line for which Windows-1252 had to be guessed.
-///
-/// # Errors
-/// See [`read`].
-pub fn read_with_guess(path: &Path, bytes_max: usize) -> io::Result<(String, Option<u64>)> {
     decode(&bytes(File::open(path)?, bytes_max)?)
 }
 
-fn decode(bytes: &[u8]) -> io::Result<(String, Option<u64>)> {
-    let (mut lines, mut text, mut guessed) = (Lines::new(bytes, None), String::new(), None);
-    while let Some(line) = lines.next_line(false).map_err(|error| invalid(format!("line {}: {error}", lines.number)))? {
-        let (line, is_guessed) = of_line(&line);
-        guessed = guessed.or(is_guessed.then_some(lines.number));
-        text += &line;
+/// The text of a whole file, with LF after each line.
+///
+/// # Errors
+/// The file is not text. The message names the line.
+pub fn decode(file: &[u8]) -> io::Result<String> {
+    let in_line = |number: u64, error: TextError| invalid(format!("line {number}: {error}"));
+    let mut lines = Lines::open(file, None).map_err(|error| in_line(1, error))?;
+
+    let mut text = String::new();
+    while let Some(line) = lines.next_line(false).map_err(|error| in_line(lines.number, error))? {
+        text += utf8(&line).map_err(|error| in_line(lines.number, error))?;
         text.push('\n');
     }
-    Ok((text, guessed))
-}
-
-/// Decodes a pure ASCII format, such as PEM, and trims each line. NULs and non-ASCII bytes are dropped, which also
-/// works for files in different encodings that were concatenated.
-#[must_use]
-pub fn ascii(bytes: &[u8]) -> String {
-    let kept = bytes.iter().filter_map(|byte| match byte {
-        0xa0 => Some(' '), // the last byte of a no-break space
-        &CTRL_Z => None,
-        1..0x80 => Some(char::from(*byte)),
-        _ => None,
-    });
-    let text = kept.collect::<String>().replace("\r\n", "\n");
-    text.split_terminator(['\n', '\r']).flat_map(|line| [line.trim(), "\n"]).collect()
+    Ok(text)
 }
 
 /// Shortens a parser's error about `text` to one line. Adds a hint about the first artifact of copy and paste, or of a
@@ -336,7 +289,6 @@ pub fn explained(problem: impl std::fmt::Display, text: &str) -> String {
         }
         _ if line.contains('\u{a0}') => Some("a no-break space: type a plain space"),
         _ if line.contains(['“', '”', '„', '‘', '’']) => Some("typographic quotation marks: type plain ones"),
-        _ if line.contains('\0') => Some("a NUL, as UTF-16 has them: save the file as UTF-8"),
         _ => None,
     };
     let problem = excerpt(problem.to_string().trim_end(), MESSAGE_CHARS_MAX);

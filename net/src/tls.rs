@@ -32,6 +32,12 @@ pub use self::{
     session::{Session, explained},
     token::{Token, TokenError, name_of_token, token_of_name},
 };
+// The client exports this module. What follows is only for the tools, and no part of its interface.
+#[doc(hidden)]
+pub use self::{
+    keys::{is_of_other_authority, read_authorities_of, read_chain},
+    lineage::successor_names,
+};
 
 mod chain;
 pub(crate) mod keys;

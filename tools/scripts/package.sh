@@ -54,7 +54,7 @@ maintainer="${DEBFULLNAME:-The ringraft maintainers} <${DEBEMAIL:-nobody@ringraf
 gzip --best --no-name >usr/share/doc/ringraft/changelog.Debian.gz <<END
 ringraft ($version) unstable; urgency=medium
 
-  * /usr/share/doc/ringraft/upgrade.md says what differs between releases.
+  * /usr/share/doc/ringraft/changelog.md says what differs between releases.
 
  -- $maintainer  $(date --utc --rfc-email --date "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
 END

@@ -18,7 +18,7 @@ use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo,
 use crate::{credentials, greeting};
 
 /// Longest wait for a connection or an answer.
-pub const PATIENCE: Duration = Duration::from_secs(2);
+pub const TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause between attempts to find a leader, and between polls of the topology.
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -32,7 +32,7 @@ pub struct MayBeMade(pub String);
 /// # Errors
 /// Nobody answers there, the shard refuses, or it belongs to another cluster than the command's.
 pub fn connect(address: &str) -> Result<(ShardConnection, Welcome)> {
-    let (connection, welcome) = ShardConnection::open(address, &credentials::tls(address), PATIENCE)?;
+    let (connection, welcome) = ShardConnection::open(address, &credentials::tls(address), TIMEOUT)?;
     greeting::check(welcome.cluster)?;
     Ok((connection, welcome))
 }
@@ -57,7 +57,6 @@ pub fn welcome(endpoints: &[String]) -> Result<wire::Topology> {
 ///
 /// # Errors
 /// When the node does not answer.
-#[doc(hidden)]
 pub fn own_addresses(node: &wire::NodeInfo) -> Result<Vec<String>> {
     let (_, welcome) = connect(address_of(node, 0)?)?;
     let own = welcome.topology.nodes.into_iter().find(|own| own.node == node.node && !own.addresses.is_empty());
@@ -75,7 +74,7 @@ pub fn ask_leader(
     deadline: Instant,
 ) -> Result<Option<AdminReply>> {
     let endpoints: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-    let connector = Connector { cluster: greeting::cluster(), tls: credentials::tls_of(&endpoints), timeout: PATIENCE };
+    let connector = Connector { cluster: greeting::cluster(), tls: credentials::tls_of(&endpoints), timeout: TIMEOUT };
     let ask = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let answer = runtime.block_on(connector.ask_leader(topology, group, request, deadline.into()));
@@ -163,7 +162,7 @@ impl TopologyPoller {
     /// When no node returns one.
     pub fn look(&mut self) -> Result<&TopologyView> {
         let answers: Vec<(&String, Result<TopologyView>)> = thread::scope(|scope| {
-            let ask = |address: &str| ask_node(address, &AdminRequest::Topology, PATIENCE).and_then(TopologyView::of);
+            let ask = |address: &str| ask_node(address, &AdminRequest::Topology, TIMEOUT).and_then(TopologyView::of);
             let asked: Vec<_> =
                 self.endpoints.iter().map(|address| (address, scope.spawn(move || ask(address)))).collect();
             let panicked = |_| Err(anyhow::anyhow!("panicked"));

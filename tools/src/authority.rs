@@ -20,7 +20,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use ringraft_access::{NAME_RULE, is_name};
-use ringraft_net::internal::is_of_other_authority;
+use ringraft_net::tls::is_of_other_authority;
 use ringraft_net::{text, tls};
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +36,6 @@ pub const NODE_DAYS: u32 = 730;
 pub const USER_DAYS: u32 = 365;
 
 /// The user whose certificate the Prometheus of a prepared cluster shows.
-#[doc(hidden)]
 pub const SCRAPER: &str = "prometheus";
 
 /// `authority.json`.
@@ -82,7 +81,6 @@ impl Authority {
     ///
     /// # Errors
     /// See [`Authority::create`].
-    #[doc(hidden)]
     pub fn succeeded_by(&self, dir: &Path, cluster_id: &str) -> Result<Self> {
         let path = self.dir.join("authority.pem");
         let certificate =
@@ -93,7 +91,6 @@ impl Authority {
     }
 
     /// The ids of all clusters that this authority has signed for, the present cluster last.
-    #[doc(hidden)]
     pub fn cluster_ids(&self) -> impl Iterator<Item = &str> {
         self.former_cluster_ids.iter().chain([&self.cluster_id]).map(String::as_str)
     }
@@ -157,7 +154,7 @@ impl Authority {
             };
         let mut names = vec![tls::name(cluster, Some(id)), tls::name(cluster, None)];
         for former in &self.former_cluster_ids {
-            names.extend(ringraft_net::internal::successor_names(cluster, self::cluster(former)?));
+            names.extend(ringraft_net::tls::successor_names(cluster, self::cluster(former)?));
         }
         let path = self.sign(&format!("node-{id}"), names.into_iter().chain(hosts.iter().cloned()).collect(), days)?;
         let credentials = self.credentials(&format!("node-{id}"));
@@ -230,7 +227,7 @@ impl Authority {
             return write(&here, text, self.renews);
         }
         write(&self.dir.join(&there), text, self.renews)?;
-        _ = fs::remove_file(&here); // 0.1.1 kept a second copy
+        _ = fs::remove_file(&here); // old format: 0.1.1 kept a second copy
         symlink(there, &here).with_context(|| format!("cannot make the link {}", here.display()))
     }
 
@@ -238,7 +235,6 @@ impl Authority {
     ///
     /// # Errors
     /// When a file cannot be read or written. The certificates before it are renewed.
-    #[doc(hidden)]
     pub fn renew_all(self, days: Option<u32>, on_renewed: impl Fn(&Path)) -> Result<()> {
         let mut paths = fs::read_dir(&self.dir)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
         paths.retain(|path| path.extension().is_some_and(|end| end == "pem") && path.with_extension("json").exists());
@@ -287,8 +283,9 @@ fn valid_for(parameters: &mut CertificateParams, days: u32) {
 }
 
 fn cluster(id: &str) -> Result<[u8; 16]> {
-    let number = u128::from_str_radix(id, 16).ok().filter(|_| id.len() == 32);
-    Ok(number.with_context(|| format!("invalid cluster id {id:?}: expected 32 hexadecimal digits"))?.to_be_bytes())
+    hex::FromHex::from_hex(id)
+        .ok()
+        .with_context(|| format!("invalid cluster id {id:?}: expected 32 hexadecimal digits"))
 }
 
 /// Atomically writes a file that only its owner can read. Overwrites an existing file only if `replaces` is set.

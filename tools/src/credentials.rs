@@ -108,9 +108,9 @@ impl Credentials {
     /// # Errors
     /// When they are missing or invalid.
     pub fn dialing(&self) -> Result<Dialing> {
-        let cluster =
-            u128::from_str_radix(&self.cluster_id, 16).context("invalid cluster_id: expected 32 hexadecimal digits")?;
-        let (cluster, authorities) = (cluster.to_be_bytes(), self.authorities.clone());
+        let cluster: [u8; 16] =
+            hex::FromHex::from_hex(&self.cluster_id).context("invalid cluster_id: expected 32 hexadecimal digits")?;
+        let authorities = self.authorities.clone();
         let dialing: Dialing = match (self.certificate.clone(), self.key.clone(), &self.token) {
             (Some(certificate), Some(key), None) => {
                 let files = Files { certificate, key, authorities };

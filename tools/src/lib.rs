@@ -13,16 +13,13 @@ pub mod admin;
 pub mod authority;
 pub mod chaos;
 pub mod credentials;
-pub mod folder;
-#[doc(hidden)]
 pub mod greeting;
-pub mod health;
 pub mod local_cluster;
 pub mod namespace;
 pub mod perf;
 pub mod ports;
 mod process;
 pub mod protection;
-#[doc(hidden)]
+pub mod real_disk;
 pub mod resharding;
 pub mod status;

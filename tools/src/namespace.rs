@@ -13,14 +13,14 @@ use anyhow::{Context, Result, anyhow};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 /// Where `ip netns` keeps the names.
-pub const FOLDER: &str = "/run/netns";
+pub const DIRECTORY: &str = "/run/netns";
 
 /// Moves the calling thread into a namespace.
 ///
 /// # Errors
 /// When there is no such namespace or the permissions are missing.
 pub fn enter(name: &str) -> Result<()> {
-    let path = Path::new(FOLDER).join(name);
+    let path = Path::new(DIRECTORY).join(name);
     let file = File::open(&path).with_context(|| format!("cannot open {}", path.display()))?;
     move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network))
         .with_context(|| format!("cannot enter network namespace {name}"))

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use ringraft_engine::host::standard_error;
-use ringraft_net::internal::excerpt;
+use ringraft_net::excerpt::excerpt;
 
 /// The exit code when the reader of standard output is gone: 128 + 13, as shells report SIGPIPE.
 pub const READER_GONE: u8 = 141;
@@ -123,7 +123,7 @@ pub fn ending(command: impl FnOnce() -> ExitCode) -> ExitCode {
     })
 }
 
-#[doc(hidden)]
+/// What `print!` and `println!` of this crate call.
 pub fn to_standard_output(text: std::fmt::Arguments<'_>) {
     checked(io::stdout().lock().write_fmt(text));
 }
@@ -136,7 +136,7 @@ fn harmless(text: &str) -> String {
     text.split('\n').map(|line| excerpt(line, LINE_CHARS_MAX) + "\n").collect()
 }
 
-#[doc(hidden)]
+/// What `eprintln!` of this crate calls.
 pub fn to_standard_error(text: std::fmt::Arguments<'_>) {
     let line = harmless(&text.to_string());
     if !standard_error::say(line.as_bytes()) {

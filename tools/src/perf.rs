@@ -28,14 +28,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 
 use self::code::{Code, Frame, Names, UNKNOWN, is_unknown};
 pub use self::losses::FREQUENCY;
-#[doc(hidden)]
 pub use self::losses::Losses;
 
 /// Stands for the function of the samples that a process lacks, so that its total time is right.
-#[doc(hidden)]
 pub const LOST: &str = "[lost samples]";
 /// The suffix of kernel functions; flame graphs give them their own colour.
 pub const KERNEL: &str = "_[k]";
@@ -191,8 +191,7 @@ pub fn record(
 
 /// Whether the process is there and has not ended.
 fn is_running(pid: u32) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    stat.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['Z', 'X']))
+    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| !matches!(stat.state, 'Z' | 'X'))
 }
 
 /// Ends the recording after `duration`, and returns the error output of `perf` and what the processes have used.
@@ -252,7 +251,6 @@ pub fn read(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<Stac
 ///
 /// # Errors
 /// Those of [`read`].
-#[doc(hidden)]
 pub fn read_with_losses(data: &Path, recording: Recording, stop: &AtomicBool) -> Result<(Stacks, Losses)> {
     let mut command = Command::new("perf");
     command.args(["script", "--show-switch-events", "--show-lost-events", "--no-inline"]);

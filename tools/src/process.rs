@@ -11,6 +11,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use procfs_core::FromRead as _;
+use procfs_core::process::{Stat, StatFlags};
 use rustix::process::Signal;
 
 use crate::ports;
@@ -41,17 +43,15 @@ pub(crate) fn is_killed(pid: u32) -> bool {
 
 /// Whether the kernel is tearing a process down. It has no command line then, but holds its locks until its memory is freed.
 pub(crate) fn is_exiting(pid: u32) -> bool {
-    fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| shows_exit(&stat))
+    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| shows_exit(&stat))
 }
 
-/// Whether the text of `/proc/PID/stat` shows a process that is still exiting; see proc_pid_stat(5). A zombie counts
-/// only while it has other threads, which may still be freeing its memory.
-fn shows_exit(stat: &str) -> bool {
-    const PF_EXITING: u64 = 4;
-    let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
-    let number = |at: usize| fields.get(at).and_then(|field| field.parse::<u64>().ok()).unwrap_or(0);
-    let (flags, threads) = (number(6), number(17));
-    flags & PF_EXITING != 0 && (fields[0] != "Z" || threads > 1)
+/// Whether a process is still exiting. A zombie counts only while it has other threads, which may still be freeing its
+/// memory.
+fn shows_exit(stat: &Stat) -> bool {
+    // `Stat::flags` fails on a flag that the library does not know.
+    let has_begun = stat.flags & StatFlags::PF_EXITING.bits() != 0;
+    has_begun && (stat.state != 'Z' || stat.num_threads > 1)
 }
 
 /// Whether a process has this lock file open; `None` if it has no lock file open or its files cannot be listed.
@@ -125,10 +125,11 @@ mod tests {
     #[test]
     fn a_process_exits_until_its_last_thread_is_a_zombie() {
         let exits = |state, flags, threads| {
-            shows_exit(&format!("7 (a) b) {state} 1 7 7 0 -1 {flags} 9 0 0 0 5 5 0 0 20 0 {threads} 0"))
+            let line = format!("7 (a) b) {state} 1 7 7 0 -1 {flags} 9 0 0 0 5 5 0 0 20 0 {threads}{}", " 0".repeat(32));
+            shows_exit(&Stat::from_read(line.as_bytes()).unwrap())
         };
         assert!(exits("R", 0x40_0004, 1) && exits("Z", 0x40_0004, 2));
-        assert!(!exits("Z", 0x40_0004, 1) && !exits("S", 0x40_0000, 9) && !shows_exit(""));
+        assert!(!exits("Z", 0x40_0004, 1) && !exits("S", 0x40_0000, 9) && !is_exiting(u32::MAX));
         assert!(!is_exiting(std::process::id()));
     }
 

@@ -5,9 +5,8 @@
 use std::time::Duration;
 
 use ringraft_access::rfc3339;
+use ringraft_engine::cluster_health::ClusterReport;
 use serde::Serialize;
-
-use crate::status::ClusterStatus;
 
 /// Certificates that expire within this time should be renewed.
 pub const ENDS_SOON: Duration = Duration::from_secs(30 * 86_400);
@@ -43,10 +42,10 @@ pub struct Recommendation {
 
 /// The nodes that answered, in the order of their ids.
 #[must_use]
-pub fn nodes(status: &ClusterStatus) -> Vec<NodeProtection> {
-    let reported = status.reports().filter(|shard| shard.shard == 0).map(|shard| NodeProtection {
+pub fn nodes(status: &ClusterReport) -> Vec<NodeProtection> {
+    let reported = status.shards.iter().filter(|shard| shard.shard == 0).map(|shard| NodeProtection {
         node: shard.node,
-        tls: if shard.tls.is_empty() { MODES[0].to_owned() } else { shard.tls },
+        tls: shard.tls.clone(),
         certificate_ends_s: shard.certificate_ends_s,
         plain_connections: shard.plain_connections,
         plain_connections_ever: shard.plain_connections_ever,

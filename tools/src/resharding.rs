@@ -1,11 +1,11 @@
 //! Asks the nodes for their status while they may have different numbers of shards.
 
-use ringraft_engine::internal::ClusterReport;
-pub use ringraft_engine::internal::Resharding;
-use ringraft_net::internal::ShardReport;
+use ringraft_engine::cluster_health::ClusterReport;
+pub use ringraft_engine::cluster_health::Resharding;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::Topology;
 
-use crate::status::{self, ClusterStatus};
+use crate::status;
 
 /// Gives each node of `topology` the shard addresses that the node itself reports, because the node that sent the topology
 /// knew only its own number of shards. Returns whether anything has changed.
@@ -24,15 +24,8 @@ pub fn correct(topology: &mut Topology, reports: &[ShardReport]) -> bool {
 
 /// Asks every shard of every node, and [`correct`]s the topology.
 pub fn report(topology: &mut Topology) -> ClusterReport {
-    let first = status::cluster_report(&addresses(topology));
-    if correct(topology, &first.shards) { status::cluster_report(&addresses(topology)) } else { first }
-}
-
-/// Like [`report`], for a caller that needs a [`ClusterStatus`].
-pub fn status(topology: &mut Topology) -> ClusterStatus {
     let first = status::cluster(&addresses(topology));
-    let reports: Vec<ShardReport> = first.reports().collect();
-    if correct(topology, &reports) { status::cluster(&addresses(topology)) } else { first }
+    if correct(topology, &first.shards) { status::cluster(&addresses(topology)) } else { first }
 }
 
 fn addresses(topology: &Topology) -> Vec<String> {

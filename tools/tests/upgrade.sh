@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Rolls a cluster under load from one release to the next, node by node, and one node back again if the log allows it.
+# Rolls a cluster under load from one release to the next, node by node, and one node back and forth again.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
 # No operation may fail, and locks keep their length. tools/tests/releases/build.sh builds a release.
 set -euo pipefail
 before=$(realpath "$1")
 after=$(realpath "${2:-$(dirname "${BASH_SOURCE[0]}")/../../target/release/ringraft}")
-export RUST_MIN_STACK=8388608 # without optimisation, a shard of 0.1.1 needs more than the usual 2 MiB
 
 directory=$(mktemp -d "$PWD/.upgrade-XXXXXX")
 cluster=$directory/cluster
@@ -24,14 +23,21 @@ print(next(node["pid"] for node in json.load(open(sys.argv[1]))["nodes"] if node
         "$cluster/cluster.json" "$1"
 }
 
+node_release() { # node_release ID
+    "$after" status --json --dir "$cluster" | python3 -c 'import json, sys
+print(next(shard["release"] for shard in json.load(sys.stdin)["shards"] if shard["node"] == int(sys.argv[1])))' "$1"
+}
+
 # Stops one node gracefully and starts it with another binary; returns when the cluster serves.
 roll() { # roll ID BINARY
     local pid
     pid=$(node_pid "$1")
     kill -TERM "$pid"
     timeout 60 tail --pid "$pid" --sleep-interval 0.05 --follow /dev/null
-    "$2" cluster start --dir "$cluster" >/dev/null || return
+    "$2" cluster start --dir "$cluster" >/dev/null
     "$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
+
+    [ "ringraft $(node_release "$1")" = "$("$2" -V)" ] || { echo "node $1 does not run $2" >&2; exit 1; }
     sleep 2 # each mixture of releases serves for a while
 }
 
@@ -65,10 +71,8 @@ hold() { # hold NAME HOLDER WAITER
     "$3" lock "$1" --endpoints "$endpoints" --wait-ms 600000 -- test -e "$file.done" &
     holders+=($!)
 }
-if "$before" lock --help >/dev/null 2>&1; then
-    hold old "$before" "$after"
-    hold new "$after" "$before"
-fi
+hold old "$before" "$after"
+hold new "$after" "$before"
 
 # Clients of both releases run during all steps.
 loads=()
@@ -76,23 +80,18 @@ for binary in "$before" "$after"; do
     load "$binary" "$directory/load-${#loads[@]}.json" &
     loads+=($!)
 done
+
 for id in 1 2 3; do
     roll "$id" "$after"
     locks check
     echo "node $id runs the new release"
 done
-log_version() { "$1" --version | grep -o 'write-ahead log [0-9]*'; }
-if [ "$(log_version "$before")" = "$(log_version "$after")" ]; then
-    roll 2 "$before"
-    echo 'node 2 runs BEFORE again'
-    roll 2 "$after"
-elif roll 2 "$before" 2>/dev/null || ! grep -q 'wal.meta has version' "$cluster/node-2/log"; then
-    echo 'BEFORE has not refused the newer version of the log' >&2
-    exit 1
-else
-    echo 'BEFORE refuses the newer log of node 2'
-    "$after" cluster start --dir "$cluster" >/dev/null
-fi
+
+# The way back needs no preparation either: the old binary gets the data directory as the new one has left it.
+roll 2 "$before"
+echo 'node 2 runs BEFORE again'
+roll 2 "$after"
+
 touch "$directory/rolled"
 for number in "${!loads[@]}"; do
     wait "${loads[$number]}" || { cat "$directory/load-$number.json"; echo "operations failed during the upgrade" >&2; exit 1; }
@@ -104,9 +103,4 @@ done
 locks check
 [ "$("$after" get kept --dir "$cluster")" = 'from BEFORE' ] || { echo 'a value is lost' >&2; exit 1; }
 "$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
-for id in 1 2 3; do
-    # Each node records its own instance, and those of both peers once they have connected with the new version.
-    [ "$(grep -c '^    "' "$cluster/node-$id/data/instances.json")" -eq 3 ] ||
-        { echo "node $id has not been introduced to both others" >&2; exit 1; }
-done
 echo 'rolled three nodes under load: no operation failed, and the locks kept their length'

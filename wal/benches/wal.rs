@@ -9,7 +9,7 @@ use std::rc::Rc;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group};
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{
-    Disk, DiskCompletion, DiskOperation, Done, Recovery, SnapshotMark, Ticket, ValidConfig, Wal, WalConfig,
+    Buffer, Disk, DiskCompletion, DiskOperation, Done, Recovery, SnapshotMark, Ticket, ValidConfig, Wal, WalConfig,
     WalIdentity, record,
 };
 
@@ -27,23 +27,13 @@ struct NoDisk {
 }
 
 impl Disk for NoDisk {
-    type Buffer = Vec<u8>;
-
-    fn allocate(&mut self, bytes: usize) -> Vec<u8> {
-        vec![0; bytes]
+    fn allocate(&mut self, bytes: usize) -> Buffer {
+        vec![0; bytes].into()
     }
 
-    fn bytes_mut(buffer: &mut Vec<u8>) -> &mut [u8] {
-        buffer
-    }
-
-    fn trim(buffer: &mut Vec<u8>, bytes: usize) {
-        buffer.truncate(bytes);
-    }
-
-    fn submit(&mut self, operation: DiskOperation<Vec<u8>>) {
+    fn submit(&mut self, operation: DiskOperation) {
         if let DiskOperation::Write { buffer, .. } = &operation {
-            black_box(Rc::as_ref(buffer)[0]);
+            black_box(Rc::as_ref(buffer).as_ref()[0]);
         }
         self.ended.push(operation.ticket());
     }
@@ -56,7 +46,7 @@ fn config(cache_bytes_max: usize) -> ValidConfig {
 }
 
 struct Log {
-    wal: Wal<NoDisk>,
+    wal: Wal,
     disk: NoDisk,
     index: u64,
 }

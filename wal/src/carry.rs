@@ -39,7 +39,6 @@ fn base(found: &RecoveredGroup) -> Option<&SnapshotMark> {
 
 impl Recovered {
     /// The records of the `wanted` groups, in the order in which a new log takes them.
-    #[doc(hidden)]
     #[must_use]
     pub fn carried(&self, wanted: impl Fn(u32) -> bool) -> Vec<Carried> {
         let mut records = Vec::new();
@@ -68,14 +67,13 @@ impl Recovered {
     }
 }
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Appends a record of another log. For an entry, `bytes` is its record as read from the old log.
     ///
     /// # Errors
     /// As the other appends. After a retryable one, the caller lets the disk work and tries again, unless the log is
     /// full and [`Wal::has_filled_all_files`].
-    #[doc(hidden)]
-    pub fn append_carried(&mut self, record: Carried, bytes: &[u8], disk: &mut D) -> Result<(), WalError> {
+    pub fn append_carried(&mut self, record: Carried, bytes: &[u8], disk: &mut dyn Disk) -> Result<(), WalError> {
         let appended = match record {
             Carried::Beginning(group, beginning) => self.append_beginning(group, beginning, disk),
             Carried::HardState(group, state) => {
@@ -92,7 +90,6 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Whether a log that is being carried over has filled `segments_max` files. No waiting gives it more space then.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_filled_all_files(&self) -> bool {
         self.segments.log().len() >= self.config.segments_max as usize

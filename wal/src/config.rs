@@ -33,11 +33,7 @@ impl WalIdentity {
 
 impl std::fmt::Display for WalIdentity {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "cluster ")?;
-        for byte in self.cluster {
-            write!(formatter, "{byte:02x}")?;
-        }
-        write!(formatter, ", node {}, shard {}", self.node, self.shard)
+        write!(formatter, "cluster {}, node {}, shard {}", hex::encode(self.cluster), self.node, self.shard)
     }
 }
 
@@ -129,7 +125,6 @@ impl ValidConfig {
     /// This configuration for a new log that is filled from an old one while its groups are stopped. Such a log keeps
     /// no segments ready, and allocates its files without writing zeros. The files still read as zeros, but the first
     /// write to each block makes a flush more expensive.
-    #[doc(hidden)]
     #[must_use]
     pub fn hurried(&self) -> Self {
         let config = WalConfig { segments_ready: 0, ..self.config.clone() };

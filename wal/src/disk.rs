@@ -5,9 +5,11 @@
 //! when its bytes are durable (written and flushed, or one `O_DSYNC` write), a write that stays short is an error, and no
 //! flush is retried. Implementations: `glommio` (production), `mem` (tests and the simulator).
 
+use std::any::Any;
 use std::fmt;
 use std::rc::Rc;
 
+use crate::buffer::Buffer;
 use crate::snapshots::SnapshotName;
 
 /// Identifies one operation. A WAL never reuses a ticket.
@@ -43,7 +45,7 @@ pub enum OpenStep {
     /// Flush this file.
     Flush(FileNumber),
     /// Flush the directory: names, sizes and `wal.meta` as they were found.
-    FlushFolder,
+    FlushDirectory,
 }
 
 /// A file in a WAL's directory that an operation can refer to.
@@ -75,7 +77,7 @@ impl fmt::Display for FileName {
 
 /// One thing for the disk to do.
 #[derive(Debug)]
-pub enum DiskOperation<B> {
+pub enum DiskOperation {
     /// Write the first `length` bytes of `buffer`, then flush.
     Write {
         /// Comes back with the completion.
@@ -85,8 +87,8 @@ pub enum DiskOperation<B> {
         /// First byte in the file, a multiple of the block size.
         offset: u64,
         /// The bytes; the WAL keeps reading them while they are written.
-        buffer: Rc<B>,
-        /// A multiple of the block size; always `buffer`'s length after [`Disk::trim`].
+        buffer: Rc<Buffer>,
+        /// A multiple of the block size; always `buffer`'s length after [`Buffer::trim`].
         length: usize,
     },
     /// Read whole blocks.
@@ -125,7 +127,7 @@ pub enum DiskOperation<B> {
         /// First byte in the file, a multiple of the block size: the end of the pieces before.
         offset: u64,
         /// The bytes.
-        buffer: Rc<B>,
+        buffer: Rc<Buffer>,
         /// `buffer`'s length, a multiple of the block size.
         length: usize,
     },
@@ -161,7 +163,7 @@ pub enum DiskOperation<B> {
     },
 }
 
-impl<B> DiskOperation<B> {
+impl DiskOperation {
     /// The operation's ticket.
     #[must_use]
     pub fn ticket(&self) -> Ticket {
@@ -179,11 +181,11 @@ impl<B> DiskOperation<B> {
 
 /// The result of a successful operation.
 #[derive(Debug)]
-pub enum Done<B> {
+pub enum Done {
     /// The bytes are durable. A piece of a snapshot is only written, not flushed.
     Written,
     /// The bytes that were read.
-    Read(B),
+    Read(Buffer),
     /// The segment file is there, durable, full of zeros.
     Created,
     /// The snapshot is durable under its final name.
@@ -229,29 +231,22 @@ pub enum DiskError {
 
 /// The completion of an operation.
 #[derive(Debug)]
-pub struct DiskCompletion<B> {
+pub struct DiskCompletion {
     /// Which operation.
     pub ticket: Ticket,
     /// How it ended.
-    pub result: Result<Done<B>, DiskError>,
+    pub result: Result<Done, DiskError>,
 }
 
-/// A disk as the WAL sees it.
-pub trait Disk: 'static {
-    /// Memory that can be written from and read into.
-    type Buffer: AsRef<[u8]> + fmt::Debug + 'static;
-
+/// A disk as the WAL sees it. It is `Any`, so that a host can get its own disk back from whatever holds it.
+pub trait Disk: Any {
     /// Memory of at least `bytes` (a multiple of the block size), suitably aligned. Its content is undefined.
-    fn allocate(&mut self, bytes: usize) -> Self::Buffer;
-    /// The memory of a buffer that is not being written.
-    fn bytes_mut(buffer: &mut Self::Buffer) -> &mut [u8];
-    /// Shortens a buffer; it need not be possible to lengthen it again.
-    fn trim(buffer: &mut Self::Buffer, bytes: usize);
+    fn allocate(&mut self, bytes: usize) -> Buffer;
+
     /// Starts an operation. Must not call back.
-    fn submit(&mut self, operation: DiskOperation<Self::Buffer>);
+    fn submit(&mut self, operation: DiskOperation);
 
     /// Starts to replace the content of `wal.reach`, without a flush. Returns whether a completion follows.
-    #[doc(hidden)]
     fn write_reach(&mut self, _ticket: Ticket, _note: Vec<u8>) -> bool {
         false
     }

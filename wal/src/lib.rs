@@ -24,6 +24,7 @@
 //!
 //! The WAL deliberately does not order entries of different groups, interpret terms, repair from peers or keep time.
 
+mod buffer;
 mod carry;
 pub mod config;
 mod directory;
@@ -32,8 +33,6 @@ mod disks;
 mod error;
 mod format;
 pub mod inspect;
-#[doc(hidden)]
-pub mod internal;
 mod read;
 pub mod recovery;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
@@ -43,11 +42,16 @@ mod space;
 mod wal;
 mod write;
 
+pub use buffer::Buffer;
+pub use carry::{Carried, LOST};
 pub use config::{ValidConfig, WalConfig, WalConfigError, WalIdentity};
+pub use directory::checks::{DSYNC, lacks_direct_io};
+pub use directory::mounts::{Mount, ignored_flushes, mount_of};
 pub use directory::opening;
 pub use disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 pub use disks::{device as glommio, mem};
 pub use error::{ReadError, SnapshotError, WalError};
+pub use format::reach::{FILE_NAME as REACH_FILE_NAME, Reach};
 pub use format::record::{Beginning, HardState, SnapshotMark};
 pub use format::{batch, meta, record};
 pub use read::reader::{ReadDone, ReadTicket};

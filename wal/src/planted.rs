@@ -3,14 +3,14 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 pub(crate) use self::sound::ReplicaState;
 use crate::disk::{DiskError, Done, OpenStep};
 use crate::format::batch::BatchHeader;
 use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
 
-pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
+pub(crate) fn finish_flush(write: Result<Done, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
     if is_active(Mutant::FlushErrorIgnored) {
         *flushed = true;
     } else {

@@ -7,7 +7,7 @@ use crate::format::record::{Beginning, HardState, RecordKind, SnapshotMark};
 /// Marks a batch as flushed if its write succeeded, and otherwise poisons the WAL. No error is ignored: after a failed
 /// flush nobody knows what the file holds (Rebello 2020).
 #[inline]
-pub(crate) fn finish_flush<B>(write: Result<Done<B>, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
+pub(crate) fn finish_flush(write: Result<Done, DiskError>, flushed: &mut bool, poison: &mut Option<DiskError>) {
     match write {
         Ok(_) => *flushed = true,
         Err(error) => _ = poison.get_or_insert(error),
@@ -39,7 +39,7 @@ pub(crate) fn locks_before_reading(file_count: u32) -> impl Iterator<Item = Open
 /// Every segment file and the directory are flushed before they are read, because recovery treats what it reads as durable.
 #[inline]
 pub(crate) fn flushes_before_reading(file_count: u32) -> impl Iterator<Item = OpenStep> {
-    (0..file_count).map(FileNumber).map(OpenStep::Flush).chain([OpenStep::FlushFolder])
+    (0..file_count).map(FileNumber).map(OpenStep::Flush).chain([OpenStep::FlushDirectory])
 }
 
 /// All batches of a segment carry its id. A batch with another id is left over from an earlier use of the file.

@@ -100,8 +100,8 @@ pub struct Stats {
 
 /// A closed batch, waiting, in flight, or kept as cache.
 #[derive(Debug)]
-pub(crate) struct QueuedBatch<D: Disk> {
-    pub(crate) closed: ClosedBatch<D>,
+pub(crate) struct QueuedBatch {
+    pub(crate) closed: ClosedBatch,
     pub(crate) ticket: Option<Ticket>,
     pub(crate) done: bool,
 }
@@ -114,7 +114,7 @@ const CACHED_BATCHES_MAX: usize = 1 << 17;
 
 /// The write-ahead log of one shard.
 #[derive(Debug)]
-pub struct Wal<D: Disk> {
+pub struct Wal {
     pub(crate) config: ValidConfig,
     pub(crate) identity: u32,
     pub(crate) groups: Groups,
@@ -123,10 +123,10 @@ pub struct Wal<D: Disk> {
     /// Whether such a write is retried at a later tick. Otherwise it poisons the WAL.
     pub(crate) repeats_refused: bool,
     pub(crate) segments: Segments,
-    pub(crate) buffers: Buffers<D>,
-    pub(crate) open: Option<OpenBatch<D>>,
+    pub(crate) buffers: Buffers,
+    pub(crate) open: Option<OpenBatch>,
     /// Closed batches, contiguous by sequence: cached ones first, then those in flight, then those waiting.
-    pub(crate) batches: VecDeque<QueuedBatch<D>>,
+    pub(crate) batches: VecDeque<QueuedBatch>,
     pub(crate) next_sequence: u64,
     pub(crate) submitted_sequence: u64,
     pub(crate) durable_sequence: u64,
@@ -152,16 +152,15 @@ pub struct Wal<D: Disk> {
     pub(crate) stats: Stats,
 }
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Resumes from the recovered state and starts preparing free segments.
-    pub fn new(config: ValidConfig, recovered: Recovered, disk: &mut D) -> Self {
+    pub fn new(config: ValidConfig, recovered: Recovered, disk: &mut dyn Disk) -> Self {
         let mut wal = Self::without_new_files(config, recovered);
         wal.make_segments(disk);
         wal
     }
 
     /// Like [`Wal::new`], but makes no file before the first submit or tick, so that [`Wal::limit_files`] can come first.
-    #[doc(hidden)]
     #[must_use]
     pub fn without_new_files(config: ValidConfig, recovered: Recovered) -> Self {
         let mut segments = Segments::new(&config, &recovered);

@@ -65,11 +65,6 @@ impl Line {
     }
 }
 
-/// The colour of the line with this number, in charts whose lines do not stand for systems.
-pub(crate) fn nth_colour(number: usize) -> u32 {
-    COLOURS[number % COLOURS.len()]
-}
-
 /// Something that happened: an upright line, or a faint band.
 #[derive(Clone, Debug)]
 pub struct Mark {

@@ -4,15 +4,13 @@
 
 use std::fmt::Write as _;
 
-pub use crate::compat::figure;
-
 const STYLE: &str = include_str!("page.css");
 /// Makes the browser keep the page from loading or sending anything.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data: blob:";
 
 /// A whole page with `title` as its heading.
 #[must_use]
-pub fn document(title: &str, body: &str) -> String {
+pub(crate) fn document(title: &str, body: &str) -> String {
     let title = escaped(title);
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
@@ -23,12 +21,12 @@ pub fn document(title: &str, body: &str) -> String {
 }
 
 /// Adds a paragraph of a class such as `facts`, `warning` or `problem`.
-pub fn paragraph(body: &mut String, class: &str, text: &str) {
+pub(crate) fn paragraph(body: &mut String, class: &str, text: &str) {
     let _ = writeln!(body, "<p class=\"{}\">{}</p>", escaped(class), escaped(text));
 }
 
 /// Adds a table whose first column names the rows.
-pub fn table<R: AsRef<[String]>>(body: &mut String, head: &[String], rows: &[R]) {
+pub(crate) fn table<R: AsRef<[String]>>(body: &mut String, head: &[String], rows: &[R]) {
     let head: String = head.iter().map(|cell| format!("<th scope=\"col\">{}</th>", escaped(cell))).collect();
     let _ = writeln!(body, "<div class=\"wide\"><table>\n<thead><tr>{head}</tr></thead>\n<tbody>");
     for row in rows.iter().map(R::as_ref) {
@@ -41,6 +39,6 @@ pub fn table<R: AsRef<[String]>>(body: &mut String, head: &[String], rows: &[R])
 
 /// Text as HTML.
 #[must_use]
-pub fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

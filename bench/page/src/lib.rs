@@ -3,9 +3,10 @@
 //! None of this code runs during a measurement. It is a crate of its own so that a release build need not optimise it.
 
 mod chart;
-mod compat;
-pub mod html;
-#[doc(hidden)]
-pub mod internal;
+mod html;
 mod page;
-pub mod plot;
+mod plot;
+
+pub use chart::{Across, Chart, Line, Mark, css};
+pub use page::{Block, Grid, PLOT_LIBRARY, Page, Tile, Tone, count, printable};
+pub use plot::PlotError;

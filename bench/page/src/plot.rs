@@ -8,7 +8,6 @@ use plotters::prelude::*;
 use thiserror::Error;
 
 use crate::chart::{Across, Chart, Line, Mark};
-pub use crate::compat::{Moments, OverTime, PlotLine, Series, over_rate, over_time, svg};
 use crate::page::count;
 
 /// The plot could not be drawn.
@@ -191,31 +190,28 @@ mod tests {
     }
 
     #[test]
-    fn draws_lines_and_leaves_out_empty_ones() {
+    fn draws_latency_by_percentile() {
         let mut histogram = hdrhistogram::Histogram::<u64>::new(3).unwrap();
         for microseconds in 1..=10_000_u64 {
             histogram.record(microseconds * 1_000).unwrap();
         }
-        let empty = hdrhistogram::Histogram::<u64>::new(3).unwrap();
-        let series = [
-            Series { name: "ringraft".to_owned(), histogram: &histogram },
-            Series { name: "nothing".to_owned(), histogram: &empty },
-        ];
-        let text = svg("puts", &series).unwrap();
+        let text = Chart::by_percentile(vec![Line::by_percentile("ringraft", 0, &histogram)]).svg().unwrap();
         assert!(text.starts_with("<svg") && text.trim_end().ends_with("</svg>"));
-        assert!(text.contains("ringraft") && !text.contains("nothing") && text.contains("99.9%"));
-        assert!(svg("nothing", &[]).is_ok());
+        assert!(text.contains("ringraft") && text.contains("99.9%"));
+        assert!(Chart::by_percentile(Vec::new()).svg().is_ok());
     }
 
     #[test]
     fn draws_a_curve_over_the_rate() {
-        let lines = [PlotLine { name: "ringraft", points: vec![(1_000.0, 0.9), (10_000.0, 1.4), (200_000.0, 40.0)] }];
-        let text = over_rate("Latency at rising rates", "p99, ms", &lines).unwrap();
+        let empty = Chart::new("Latency at rising rates", Across::Rate, "p99, ms");
+        assert!(empty.svg().is_ok());
+
+        let lines = vec![Line::new("ringraft", 0, vec![(1_000.0, 0.9), (10_000.0, 1.4), (200_000.0, 40.0)])];
+        let text = Chart { lines, ..empty }.svg().unwrap();
         assert!(
             ["ringraft", "p99, ms", "10,000", "operations per second"].iter().all(|part| text.contains(part)),
             "{text}"
         );
-        assert!(over_rate("", "", &[]).is_ok());
     }
 
     #[test]
@@ -231,14 +227,14 @@ mod tests {
 
     #[test]
     fn draws_moments_with_names() {
+        let empty = Chart::new("failover", Across::Time, "latency, ms");
+        assert!(empty.svg().is_ok());
+
         for logarithmic in [false, true] {
-            let lines = vec![PlotLine { name: "p99", points: vec![(0.5, 1.0), (1.5, 20.0)] }];
-            let moments = vec![Moments { name: "leader killed", at_s: vec![0.7, 1.9] }];
-            let plot = OverTime { title: "failover", y: "latency, ms", logarithmic, lines, moments };
-            let text = over_time(&plot).unwrap();
+            let lines = vec![Line::new("p99", 0, vec![(0.5, 1.0), (1.5, 20.0)])];
+            let marks = [0.7, 1.9].map(|at_s| Mark::moment("leader killed", 0, at_s)).to_vec();
+            let text = Chart { logarithmic, lines, marks, ..empty.clone() }.svg().unwrap();
             assert!(["p99", "leader killed", "latency, ms", "failover"].iter().all(|name| text.contains(name)));
         }
-        let nothing = OverTime { title: "", y: "", logarithmic: true, lines: Vec::new(), moments: Vec::new() };
-        assert!(over_time(&nothing).is_ok());
     }
 }

@@ -6,16 +6,17 @@
 //! payload is random), and its log files are preallocated like ours.
 //! Arguments: `--rounds N`, `--milliseconds N`, `--directory D`, `--test`.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use protobuf::well_known_types::BytesValue;
 use raft_engine::{Engine, LogBatch, MessageExt, ReadableSize};
-use ringraft_engine::internal::BareLog;
+use ringraft_engine::host::BareLog;
 use ringraft_wal::glommio::FlushMethod;
 use ringraft_wal::{SnapshotMark, WalConfig, WalIdentity};
 
@@ -60,10 +61,7 @@ fn payload(bytes: usize) -> Vec<u8> {
 
 /// Processor time of this process so far, in seconds, from the kernel's ticks of 10 ms.
 fn cpu_seconds() -> f64 {
-    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let behind_name = stat.rsplit(')').next().unwrap_or_default();
-    let ticks = |index: usize| behind_name.split_whitespace().nth(index).and_then(|field| field.parse::<f64>().ok());
-    (ticks(11).unwrap_or(0.0) + ticks(12).unwrap_or(0.0)) / 100.0
+    Stat::from_file("/proc/self/stat").map_or(0.0, |stat| (stat.utime + stat.stime) as f64 / 100.0)
 }
 
 #[derive(Clone, Copy)]

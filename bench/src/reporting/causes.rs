@@ -26,10 +26,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use ringraft_load::ledger::{Ledger, SLOT_S, Suspect, slots};
+use ringraft_load::stalls::length;
 use serde::{Deserialize, Serialize};
-
-use crate::load::stalls::length;
-use crate::watch::ledger::{Ledger, SLOT_S, Suspect, slots};
 
 /// The suspects whose cost is measured. Each can make the later ones look slow: a node without a core is late to see
 /// the end of its flush, and a leader holds its messages back while the follower's disk is slow.

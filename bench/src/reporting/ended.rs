@@ -1,29 +1,26 @@
 //! A finished run: its report, its verdict, and the files of `--output`.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use hdrhistogram::Histogram;
-use ringraft_page::internal::{Chart, Grid};
+use ringraft_load::ledger::Ledger;
+use ringraft_load::nodes::EVENTS_MAX;
+use ringraft_load::recorder::Recorder;
+use ringraft_load::samples::OperationSample;
+use ringraft_load::steps::StepSums;
+use ringraft_load::timeline::{Timeline, placed, placed_stalls};
+use ringraft_page::{Chart, Grid};
 use serde::{Deserialize, Serialize};
 
 use super::causes::Witness;
-use super::conditions::FailCondition;
 use super::error::BenchError;
-use super::findings::{Findings, JudgedReport};
 use super::pictures::Plotted;
 use super::report::{BenchReport, SystemReport};
 use super::story::Evidence;
 use super::unused_cores::{self, LocalRun};
 use super::{hgrm, hlog, pictures, report_page, table};
-use crate::load::recorder::Recorder;
-use crate::load::samples::OperationSample;
-use crate::load::timeline::{Timeline, placed, placed_stalls};
-use crate::watch::ledger::Ledger;
-use crate::watch::nodes::EVENTS_MAX;
-use crate::watch::steps::StepSums;
-use crate::watch::system::DeviceNumber;
+use crate::flags::conditions::FailCondition;
 
 /// The report in the directory of `--output`.
 pub(crate) const REPORT: &str = "report.json";
@@ -33,8 +30,6 @@ pub(crate) const REPORT: &str = "report.json";
 pub(crate) struct Recording {
     #[serde(skip)]
     pub(crate) total: Recorder,
-    #[serde(skip)]
-    pub(crate) findings: Findings,
     /// One for each round.
     pub(crate) windows: Vec<Timeline>,
     pub(crate) steps: StepSums,
@@ -44,26 +39,23 @@ pub(crate) struct Recording {
 }
 
 impl Recording {
-    /// Completes the findings, and the system's verdict on the machine.
-    pub(crate) fn conclude(&mut self, system: &mut SystemReport) {
-        self.findings.conclude(system, &self.total);
+    /// Completes the report of the system with all that follows from its figures, and with the verdict.
+    pub(crate) fn conclude(&self, system: &mut SystemReport) {
+        system.conclude(&self.total);
         let noted = &placed_stalls(&self.windows);
-        self.findings.events.keep(EVENTS_MAX, &noted.spans());
+        system.events.keep(EVENTS_MAX, &noted.spans());
 
-        let Findings { events, causes, generator, .. } = &self.findings;
+        let SystemReport { events, causes, generator, .. } = &*system;
         let witness = if self.ledgers.is_empty() { Witness::Reports(causes) } else { Witness::Ledgers(&self.ledgers) };
         let is_generator_limit = generator.limit.is_some();
         let intervals = &placed(&self.windows);
         let story = Evidence { system, intervals, noted, events, witness, is_generator_limit }.story();
 
-        self.findings.verdict = story.sentences;
-        self.findings.causes = story.causes;
-        self.findings.disturbances = story.disturbances;
-        self.findings.stalls_s = story.stalls_s;
-        self.findings.keeps_up_outside_stalls = story.keeps_up_outside_stalls;
-        if let Some(machine) = &mut system.machine {
-            machine.verdict = story.of_tail;
-        }
+        system.verdict = story.sentences;
+        system.causes = story.causes;
+        system.disturbances = story.disturbances;
+        system.stalls_s = story.stalls_s;
+        system.keeps_up_outside_stalls = story.keeps_up_outside_stalls;
     }
 }
 
@@ -74,68 +66,49 @@ pub struct Ended {
     /// The recordings of the first system and of each rival.
     pub(crate) recordings: Vec<Recording>,
     pub(crate) keys_written: u64,
-    /// The devices that hold the files of the first system.
-    pub(crate) devices: BTreeSet<DeviceNumber>,
     /// The conditions of `--fail-if`, for the page.
-    #[doc(hidden)]
     pub conditions: Vec<FailCondition>,
     /// The operations of the first system's last round, in the order in which they ended, if they were to be kept.
-    #[doc(hidden)]
     pub samples: Vec<OperationSample>,
     /// When the window of that round began, by the run's clock.
-    #[doc(hidden)]
     pub window_start_ns: u64,
 }
 
 impl Ended {
-    fn judged(&self) -> JudgedReport<'_> {
-        JudgedReport::new(&self.report, |index| &self.recordings[index].findings)
-    }
-
-    fn json(&self) -> String {
-        serde_json::to_string(&self.judged()).expect("a report has only string keys")
-    }
-
     fn plotted(&self) -> Vec<Plotted<'_>> {
-        let judged = self.judged();
-        let systems = judged.systems().zip(&self.recordings);
+        let systems = self.report.systems().zip(&self.recordings);
         systems.map(|(system, it)| Plotted { system, total: &it.total, intervals: placed(&it.windows) }).collect()
     }
 
     /// The report of `--json`.
-    #[doc(hidden)]
     #[must_use]
     pub fn figures(&self) -> serde_json::Value {
-        serde_json::to_value(self.judged()).expect("a report has only string keys")
+        serde_json::to_value(&self.report).expect("a report has only string keys")
     }
 
     /// The latencies of the first system.
-    #[doc(hidden)]
     #[must_use]
     pub fn latencies(&self) -> Histogram<u64> {
         self.recordings[0].total.response()
     }
 
     /// The plot of its latency over time.
-    #[doc(hidden)]
     #[must_use]
     pub fn latency_over_time(&self) -> Chart {
         pictures::latency_over_time(&self.plotted())
     }
 
     /// The figures of several runs side by side, each under its name.
-    #[doc(hidden)]
     #[must_use]
     pub fn side_by_side(runs: &[(&str, &Self)]) -> Grid {
-        table::figures(&runs.iter().map(|(name, ended)| (*name, ended.judged().first)).collect::<Vec<_>>())
+        table::figures(&runs.iter().map(|(name, ended)| (*name, &ended.report.system)).collect::<Vec<_>>())
     }
 
     /// Lets the report name the cores that this temporary cluster and the generator have left unused.
-    #[doc(hidden)]
     pub fn name_unused_cores(&mut self, run: LocalRun) {
         let cores = self.report.host.processors as u32;
-        let findings = &mut self.recordings[0].findings;
-        findings.unused_cores = unused_cores::advice(run, findings.generator.threads, cores);
+        let system = &mut self.report.system;
+        system.unused_cores = unused_cores::advice(run, system.generator.threads, cores);
     }
 
     /// A sentence for each condition that is met.
@@ -158,16 +131,16 @@ impl Ended {
     }
 
     fn verdicts(&self) -> impl Iterator<Item = Option<bool>> {
-        self.recordings.iter().filter_map(|recording| Some(recording.findings.verification.as_ref()?.linearizable))
+        self.report.systems().filter_map(|system| Some(system.verification.as_ref()?.linearizable))
     }
 
     /// The results of `--verify` as text, with the verdicts last.
     #[must_use]
     pub fn verification(&self) -> Vec<String> {
-        table::verification(&self.judged())
+        table::verification(&self.report)
     }
 
-    /// Whether the run is [ok](BenchReport::ok), all that was to be verified is proved, and no condition is met. A
+    /// Whether the run is ok, all that was to be verified is proved, and no condition is met. A
     /// condition on `errors` or `error_rate` replaces the rule that the first system has none.
     ///
     /// # Errors
@@ -186,10 +159,9 @@ impl Ended {
     pub fn write(&self, dir: &Path) -> Result<(), BenchError> {
         let error = |name: &str, source| BenchError::Output { path: dir.join(name).display().to_string(), source };
         let write = |name: &str, text: &str| fs::write(dir.join(name), text).map_err(|source| error(name, source));
-        write(REPORT, &(self.json() + "\n"))?;
-        let judged = self.judged();
-        for (system, recording) in judged.systems().zip(&self.recordings) {
-            let name = system.report.target.name();
+        write(REPORT, &(self.report.to_json() + "\n"))?;
+        for (system, recording) in self.report.systems().zip(&self.recordings) {
+            let name = system.target.name();
             for (kind, recorder) in recording.total.kinds() {
                 write(&format!("{name}-{}.hgrm", kind.name()), &hgrm::format(&recorder.response))?;
                 write(&format!("{name}-{}-service.hgrm", kind.name()), &hgrm::format(&recorder.service))?;
@@ -202,14 +174,14 @@ impl Ended {
         write("latency.svg", &pictures::by_percentile(&plotted).svg()?)?;
         write("latency-over-time.svg", &pictures::latency_over_time(&plotted).svg()?)?;
         write("throughput.svg", &pictures::throughput(&plotted).svg()?)?;
-        write("report.html", &report_page::page(&judged, &plotted, &self.met(&self.conditions)).html())
+        write("report.html", &report_page::page(&self.report, &plotted, &self.met(&self.conditions)).html())
     }
 
     /// Prints the report on standard output, as one JSON object or as a table.
     pub fn print(&self, json: bool) -> std::io::Result<()> {
         use std::io::Write as _;
         let mut out = std::io::stdout().lock();
-        writeln!(out, "{}", if json { self.json() } else { table::format_judged(&self.judged()) })?;
+        writeln!(out, "{}", if json { self.report.to_json() } else { table::format(&self.report) })?;
         out.flush()
     }
 }

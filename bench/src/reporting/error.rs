@@ -1,10 +1,10 @@
 //! The errors that end a run without a report.
 
-use ringraft_page::plot::PlotError;
+use ringraft_load::targets::TargetError;
+use ringraft_page::PlotError;
 use thiserror::Error;
 
-use crate::load::arguments::ArgumentsError;
-use crate::targets::TargetError;
+use crate::flags::checks::ArgumentsError;
 
 /// Why a run gave no report. Failed operations are part of the report instead.
 #[derive(Debug, Error)]

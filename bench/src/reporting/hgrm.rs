@@ -12,7 +12,7 @@ const NANOSECONDS_PER_UNIT: f64 = 1_000.0;
 
 /// Formats a histogram of nanoseconds.
 #[must_use]
-pub fn format(histogram: &Histogram<u64>) -> String {
+pub(crate) fn format(histogram: &Histogram<u64>) -> String {
     let mut text = format!("{:>12} {:>14} {:>10} {:>14}\n\n", "Value", "Percentile", "TotalCount", "1/(1-Percentile)");
     let mut total = 0;
     for step in histogram.iter_quantiles(TICKS_PER_HALF_DISTANCE) {
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn is_the_format_plotters_read() {
-        let mut histogram = crate::load::recorder::histogram();
+        let mut histogram = ringraft_load::recorder::histogram();
         for microseconds in 1..=10_000_u64 {
             histogram.record(microseconds * 1_000).unwrap();
         }
@@ -68,6 +68,6 @@ mod tests {
 
     #[test]
     fn an_empty_histogram_is_a_head_and_a_foot() {
-        assert!(format(&crate::load::recorder::histogram()).contains("Total count    =            0]"));
+        assert!(format(&ringraft_load::recorder::histogram()).contains("Total count    =            0]"));
     }
 }

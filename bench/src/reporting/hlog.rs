@@ -10,10 +10,9 @@ use base64::Engine as _;
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::interval_log::{IntervalLogIterator, IntervalLogWriterBuilder, LogEntry, Tag};
 use hdrhistogram::serialization::{Deserializer, V2DeflateSerializer};
-
-use crate::load::recorder::{Recorder, histogram};
-use crate::load::timeline::Timeline;
-use crate::load::workload::LoadKind;
+use ringraft_load::recorder::{Recorder, histogram};
+use ringraft_load::timeline::Timeline;
+use ringraft_load::workload::LoadKind;
 
 /// The highest latency accepted from a file. It is 13 days, far more than the longest run with the longest timeout.
 const LATENCY_NS_MAX: u64 = 1 << 50;

@@ -6,20 +6,20 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_load::arrivals::Arrivals;
+use ringraft_load::figures::{LatencyPercentiles, rounded};
+use ringraft_load::nodes::{RunEvent, RunEvents};
+use ringraft_load::team::GeneratorReport;
+use ringraft_load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
+use ringraft_load::workload::LoadKind;
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::text;
 use thiserror::Error;
 
-use crate::figures::{LatencyPercentiles, rounded};
-use crate::load::arrivals::Arrivals;
-use crate::load::timeline::{INTERVAL_NS, INTERVALS_MAX, Timeline};
-use crate::load::workload::LoadKind;
 use crate::reporting::causes::Cause;
 use crate::reporting::ended::{Ended, REPORT, Recording};
-use crate::reporting::findings::Findings;
 use crate::reporting::hlog;
 use crate::reporting::report::{BenchReport, SystemReport, kind_report};
-use crate::watch::nodes::RunEvent;
 
 /// The largest input file that is read.
 const FILE_BYTES_MAX: usize = 64 << 20;
@@ -65,7 +65,6 @@ impl Generator {
         };
         let (text, path) = read(REPORT)?;
         let report: BenchReport = serde_json::from_str(&text).map_err(|error| foreign(&path, error))?;
-        let findings: Findings = serde_json::from_str(&text).map_err(|error| foreign(&path, error))?;
         if report.run.repeat != 1 || !report.rivals.is_empty() {
             return Err(problem(&path, "it has rivals or several rounds; only runs without them can be merged"));
         }
@@ -73,7 +72,7 @@ impl Generator {
         let counts = [
             system.operations,
             system.errors,
-            findings.conflicts.unwrap_or(0),
+            system.conflicts.unwrap_or(0),
             system.clients as u64,
             system.connections as u64,
             report.run.keys,
@@ -82,8 +81,7 @@ impl Generator {
             return Err(problem(&path, "its counts are impossible"));
         }
         let (text, path) = read(&format!("{name}-timeline.json"))?;
-        let mut recording =
-            Recording { findings, ..serde_json::from_str(&text).map_err(|error| foreign(&path, error))? };
+        let mut recording: Recording = serde_json::from_str(&text).map_err(|error| foreign(&path, error))?;
         let [window] = recording.windows.as_mut_slice() else { return Err(problem(&path, "it has not one window")) };
         let end_s = window.interval_ns as f64 / 1e9 * window.intervals.len() as f64 + 1.0;
         let spans = window.stalls.listed.iter().flat_map(|stall| [&stall.span, &stall.longest]);
@@ -97,7 +95,7 @@ impl Generator {
             (0.0..=window.window_ns as f64 / 1e9 + 1.0).contains(&event.at_s)
                 && (0.0..=WINDOW_NS_MAX as f64 / 1e9).contains(&event.length_s)
         };
-        if !recording.findings.events.listed.iter().all(is_inside) {
+        if !system.events.listed.iter().all(is_inside) {
             return Err(problem(&dir.join(REPORT), "it has an event that is not in its window"));
         }
         let errors = window.intervals.iter().fold(0, |sum, interval| interval.errors.saturating_add(sum));
@@ -124,23 +122,23 @@ impl Generator {
 
     /// Whether both reports name their keys, and have some in common. Both must have as many.
     fn shares_keys_with(&self, other: &Self) -> bool {
-        let first_keys = self.recording.findings.first_key.zip(other.recording.findings.first_key);
+        let first_keys = self.report.system.first_key.zip(other.report.system.first_key);
         first_keys.is_some_and(|(ours, theirs)| ours.abs_diff(theirs) < self.report.run.keys)
     }
 
     /// Checks that this generator's figures can be added to those of one that began no later.
     fn check_beside(&self, other: &Self) -> Result<(), MergeError> {
         let load = |it: &Self| {
-            let (system, findings, run) = (&it.report.system, &it.recording.findings, &it.report.run);
+            let BenchReport { system, run, .. } = &it.report;
             [
                 ("system", format!("{} over {}", system.target.name(), system.protocol)),
                 ("loop", system.mode.to_owned()),
-                ("kind of arrivals", format!("{:?}", findings.arrivals.unwrap_or_default()).to_lowercase()),
-                ("workload", findings.operations(run)),
+                ("kind of arrivals", format!("{:?}", system.arrivals.unwrap_or_default()).to_lowercase()),
+                ("workload", system.load_in_words(run)),
                 ("use of keys", run.keys.to_string()),
                 ("kind of reads", system.settings.get("reads").cloned().unwrap_or_default()),
-                ("--verify", if findings.verification.is_some() { "on" } else { "off" }.to_owned()),
-                ("value size", format!("{} to {}", system.value_bytes, findings.value_bytes_max)),
+                ("--verify", if system.verification.is_some() { "on" } else { "off" }.to_owned()),
+                ("value size", format!("{} to {}", system.value_bytes, system.value_bytes_max)),
             ]
         };
         let (name, ours, theirs) = (other.dir.display(), self.times(), other.times());
@@ -169,7 +167,7 @@ impl Generator {
 /// Reads the directories and merges them. The machine and the flags in the report are those of the first to begin.
 pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
     let mut all = paths.iter().map(|path| Generator::read(path)).collect::<Result<Vec<_>, _>>()?;
-    if let Some(merged) = all.iter().find(|it| all.len() > 1 && it.recording.findings.generator.processes > 1) {
+    if let Some(merged) = all.iter().find(|it| all.len() > 1 && it.report.system.generator.processes > 1) {
         return Err(problem(
             &merged.dir,
             "it is a merged report, whose runs could count twice: give those runs instead",
@@ -181,10 +179,12 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
     }
     let mut report =
         all.first().ok_or_else(|| problem(Path::new("bench merge"), "no directory is given"))?.report.clone();
-    let mut recording = merged_recording(&all);
+    let recording = merged_recording(&all);
+    report.system.generator = merged_generators(&all);
+    report.system.events = merged_events(&all);
     add_counts(&mut report.system, &all);
-    add_keys(&mut report, &mut recording.findings, &all);
-    add_verifications(&mut report.system, &mut recording.findings, &all);
+    add_keys(&mut report, &all);
+    add_verifications(&mut report.system, &all);
     report.system.warnings.extend(warning_of_equal_arrivals(&all));
     average_costs(&mut report.system, &all);
     let (system, total) = (&mut report.system, &recording.total);
@@ -198,62 +198,69 @@ pub fn merge(paths: &[PathBuf]) -> Result<Ended, MergeError> {
         (round.p50_us, round.p99_us) = (system.latency_us.p50, system.latency_us.p99);
         round.server_cpu_us_per_op = system.server_cpu_us_per_op;
     }
-    recording.findings.causes = named_causes(&all, system.latency_us.p99);
+    system.causes = named_causes(&all, system.latency_us.p99);
     recording.conclude(system);
-    let limit = all.iter().find_map(|it| it.recording.findings.generator.limit.clone());
-    recording.findings.generator.limit = limit.or(recording.findings.generator.limit);
+    let limit = all.iter().find_map(|it| it.report.system.generator.limit.clone());
+    system.generator.limit = limit.or(system.generator.limit.take());
     report.run.interrupted = all.iter().any(|it| it.report.run.interrupted);
     report.floor = None;
-    let (devices, conditions, samples) = Default::default();
-    Ok(Ended { report, recordings: vec![recording], keys_written: 0, devices, conditions, samples, window_start_ns: 0 })
+    report.system.unused_cores = None;
+    let (conditions, samples) = Default::default();
+    Ok(Ended { report, recordings: vec![recording], keys_written: 0, conditions, samples, window_start_ns: 0 })
 }
 
 fn merged_recording(all: &[Generator]) -> Recording {
-    let (first, mut sum) = (&all[0].recording, Recording::default());
     let interval_ns = all.iter().map(|it| it.recording.windows[0].interval_ns).fold(0, u64::max);
-    let mut window = Timeline { interval_ns, ..Timeline::new(first.windows[0].began_unix_ns, 0) };
-    (sum.findings.workload, sum.findings.value_bytes_max) = (first.findings.workload, first.findings.value_bytes_max);
-    sum.findings.mix.clone_from(&first.findings.mix);
-    let mut asked = all.iter().map(|it| it.recording.findings.asked_ops_s);
-    sum.findings.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
-    sum.findings.arrivals = first.findings.arrivals;
-    sum.findings.drawn_ops_s = all.iter().map(|it| it.recording.findings.drawn_ops_s).sum::<Option<f64>>().map(rounded);
-    for Recording { total, findings, windows, steps, .. } in all.iter().map(|it| &it.recording) {
-        window.merge(&windows[0]);
-        sum.total.merge(total);
-        sum.total.conflicts += findings.conflicts.unwrap_or(0);
-        sum.steps.merge(steps);
-        let generator = &mut sum.findings.generator;
-        generator.take_busier(&findings.generator);
-        generator.processes = generator.processes.saturating_add(findings.generator.processes);
-        generator.threads = generator.threads.saturating_add(findings.generator.threads);
-        let later_s = (windows[0].began_unix_ns - window.began_unix_ns) as f64 / 1e9;
-        let mut events: Vec<RunEvent> = findings
-            .events
-            .listed
-            .iter()
-            .map(|it| RunEvent { at_s: rounded(it.at_s + later_s), ..it.clone() })
-            .collect();
+    let mut window = Timeline { interval_ns, ..Timeline::new(all[0].times().0, 0) };
+
+    let mut sum = Recording::default();
+    for Generator { report, recording, .. } in all {
+        window.merge(&recording.windows[0]);
+        sum.total.merge(&recording.total);
+        sum.total.conflicts += report.system.conflicts.unwrap_or(0);
+        sum.steps.merge(&recording.steps);
+    }
+    sum.windows.push(window);
+    sum
+}
+
+/// Counts the processes and threads of all generators, and keeps the percentages of the busiest thread.
+fn merged_generators(all: &[Generator]) -> GeneratorReport {
+    let mut sum = GeneratorReport::default();
+    for generator in all.iter().map(|it| &it.report.system.generator) {
+        sum.take_busier(generator);
+        sum.processes = sum.processes.saturating_add(generator.processes);
+        sum.threads = sum.threads.saturating_add(generator.threads);
+    }
+    sum
+}
+
+/// The events that any generator has seen, on the time axis of the first.
+fn merged_events(all: &[Generator]) -> RunEvents {
+    let mut sum = RunEvents::default();
+    for generator in all {
+        let later_s = (generator.times().0 - all[0].times().0) as f64 / 1e9;
+        let moved = |event: &RunEvent| RunEvent { at_s: rounded(event.at_s + later_s), ..event.clone() };
+        let mut events: Vec<RunEvent> = generator.report.system.events.listed.iter().map(moved).collect();
+
         // Drop duplicates: every generator saw the same events of the cluster, at slightly different times.
         events.retain(|new| {
-            !sum.findings
-                .events
-                .listed
+            !sum.listed
                 .iter()
                 .any(|old| old.kind == new.kind && old.node == new.node && (old.at_s - new.at_s).abs() < 0.5)
         });
-        sum.findings.events.listed.extend(events);
+        sum.listed.extend(events);
     }
+
     // For each kind of event, the highest count of any generator is the total. Count what the merged list lacks as
     // unlisted.
-    let listed = sum.findings.events.sums();
-    for (kind, (count, seconds)) in all.iter().flat_map(|it| it.recording.findings.events.sums()) {
+    let listed = sum.sums();
+    for (kind, (count, seconds)) in all.iter().flat_map(|it| it.report.system.events.sums()) {
         if let Some(listed) = listed.get(&kind).filter(|listed| listed.0 < count) {
-            let unlisted = sum.findings.events.unlisted.entry(kind).or_default();
+            let unlisted = sum.unlisted.entry(kind).or_default();
             *unlisted = (unlisted.0.max(count - listed.0), unlisted.1.max(seconds - listed.1));
         }
     }
-    sum.windows.push(window);
     sum
 }
 
@@ -266,7 +273,7 @@ fn named_causes(all: &[Generator], p99_us: f64) -> Vec<Cause> {
     let mut causes = Vec::new();
     for (index, generator) in all.iter().enumerate() {
         let later_s = (generator.times().0 - all[0].times().0) as f64 / 1e9;
-        for cause in &generator.recording.findings.causes {
+        for cause in &generator.report.system.causes {
             if cause.wait_s.is_some() || Some(index) == slowest {
                 let wait_s = cause.wait_s.map(|wait_s| wait_s.map(|at_s| at_s + later_s));
                 causes.push(Cause { wait_s, ..cause.clone() });
@@ -290,11 +297,16 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
         sum.warnings.extend(new);
     }
     sum.settings.remove("sessions");
+
+    let mut asked = all.iter().map(|it| it.report.system.asked_ops_s);
+    sum.asked_ops_s = asked.try_fold(0, |sum: u64, rate| sum.checked_add(rate?));
+    sum.drawn_ops_s = all.iter().map(|it| it.report.system.drawn_ops_s).sum::<Option<f64>>().map(rounded);
 }
 
 /// Counts the keys of all generators.
-fn add_keys(sum: &mut BenchReport, findings: &mut Findings, all: &[Generator]) {
-    let first_keys: Option<Vec<u64>> = all.iter().map(|it| it.recording.findings.first_key).collect();
+fn add_keys(sum: &mut BenchReport, all: &[Generator]) {
+    sum.system.first_key = None;
+    let first_keys: Option<Vec<u64>> = all.iter().map(|it| it.report.system.first_key).collect();
     let Some(mut first_keys) = first_keys else {
         if all.len() > 1 {
             let warning = "the keys are counted as shared, because an older release does not report which it used";
@@ -310,14 +322,15 @@ fn add_keys(sum: &mut BenchReport, findings: &mut Findings, all: &[Generator]) {
     sum.run.keys = before_last_range + keys_of_each;
 
     if before_last_range == 0 {
-        findings.first_key = Some(first_keys[0]);
+        sum.system.first_key = Some(first_keys[0]);
     }
 }
 
 /// Adds the results of `--verify`. A violation is left undecided if the writes of another generator can explain it.
-fn add_verifications(sum: &mut SystemReport, findings: &mut Findings, all: &[Generator]) {
+fn add_verifications(sum: &mut SystemReport, all: &[Generator]) {
+    sum.verification = None;
     for generator in all {
-        let Some(mut verification) = generator.recording.findings.verification.clone() else { continue };
+        let Some(mut verification) = generator.report.system.verification.clone() else { continue };
 
         let has_company = all.iter().any(|other| !std::ptr::eq(other, generator) && other.shares_keys_with(generator));
         if has_company && !verification.violation.is_empty() {
@@ -328,13 +341,13 @@ fn add_verifications(sum: &mut SystemReport, findings: &mut Findings, all: &[Gen
             let reason = "another generator wrote the same keys; give each a --seed of its own";
             sum.warnings.push(format!("the violation in {name} proves nothing, because {reason}"));
         }
-        findings.verification.get_or_insert_default().merge(&verification);
+        sum.verification.get_or_insert_default().merge(&verification);
     }
 }
 
 /// Poisson arrivals add up to Poisson arrivals only if they are independent.
 fn warning_of_equal_arrivals(all: &[Generator]) -> Option<String> {
-    let are_random = all[0].recording.findings.arrivals == Some(Arrivals::Poisson);
+    let are_random = all[0].report.system.arrivals == Some(Arrivals::Poisson);
     let seeds: BTreeSet<u64> = all.iter().map(|it| it.report.run.seed).collect();
 
     let warning = "generators with the same --seed drew the same arrivals; give each a --seed of its own";

@@ -1,14 +1,14 @@
 //! The plots of a run. Line charts show all systems, but mark only the events of the first one.
 
-use ringraft_page::internal::{Across, Block, Chart, Line, Mark, css};
+use ringraft_load::figures::time;
+use ringraft_load::nodes::{EventKind, RunEvent};
+use ringraft_load::recorder::Recorder;
+use ringraft_load::steps::{StepsReport, WriteStep};
+use ringraft_load::timeline::Placed;
+use ringraft_page::{Across, Block, Chart, Line, Mark, css};
 use serde_json::{Value, json};
 
-use super::findings::JudgedSystem;
-use crate::figures::time;
-use crate::load::recorder::Recorder;
-use crate::load::timeline::Placed;
-use crate::watch::nodes::{EventKind, RunEvent};
-use crate::watch::steps::{StepsReport, WriteStep};
+use super::report::SystemReport;
 
 /// The rows of a heat map for each factor of ten.
 const ROWS_PER_DECADE: f64 = 10.0;
@@ -33,7 +33,7 @@ const DISK_OPACITY: f64 = 0.25;
 
 /// A system with its histograms and its intervals.
 pub(super) struct Plotted<'a> {
-    pub(super) system: JudgedSystem<'a>,
+    pub(super) system: &'a SystemReport,
     pub(super) total: &'a Recorder,
     pub(super) intervals: Vec<Placed<'a>>,
 }
@@ -52,7 +52,7 @@ fn event_mark(event: &RunEvent) -> Mark {
 
 impl Plotted<'_> {
     fn name(&self) -> &'static str {
-        self.system.report.target.name()
+        self.system.target.name()
     }
 
     fn line(&self, what: &str, dash: usize, points: Vec<(f64, f64)>) -> Line {
@@ -60,20 +60,14 @@ impl Plotted<'_> {
     }
 
     fn marks(&self) -> Vec<Mark> {
-        let findings = self.system.findings;
-        findings
-            .stalls_s
-            .iter()
-            .copied()
-            .map(Mark::stall)
-            .chain(findings.events.listed.iter().map(event_mark))
-            .collect()
+        let stalls = self.system.stalls_s.iter().copied().map(Mark::stall);
+        stalls.chain(self.system.events.listed.iter().map(event_mark)).collect()
     }
 
     /// A latency quantile in milliseconds over time. An interval without answers is drawn as a gap only during a stall,
     /// because at a low rate it may simply have had no operations.
     fn latency_points(&self, quantile: f64) -> Vec<(f64, f64)> {
-        let stalls = &self.system.findings.stalls_s;
+        let stalls = &self.system.stalls_s;
         let point = |interval: &Placed<'_>| {
             let at_s = midpoint_s(interval);
             if interval.latencies.is_empty() {
@@ -96,7 +90,7 @@ fn midpoint_s(interval: &Placed<'_>) -> f64 {
 }
 
 fn end_s(systems: &[Plotted<'_>]) -> f64 {
-    systems.iter().map(|plotted| plotted.system.report.duration_s).fold(0.0, f64::max)
+    systems.iter().map(|plotted| plotted.system.duration_s).fold(0.0, f64::max)
 }
 
 fn over_time(systems: &[Plotted<'_>], title: &str, y: &str, lines: Vec<Line>) -> Chart {
@@ -130,7 +124,7 @@ pub(super) fn throughput(systems: &[Plotted<'_>]) -> Chart {
     let mut lines = Vec::new();
     for plotted in systems {
         lines.push(plotted.line("", 0, plotted.rate_points(|interval| interval.slice.achieved)));
-        if plotted.system.report.errors > 0 {
+        if plotted.system.errors > 0 {
             lines.push(plotted.line("errors", 2, plotted.rate_points(|interval| interval.slice.errors)));
         }
     }
@@ -167,7 +161,7 @@ pub(super) fn heat_maps(systems: &[Plotted<'_>]) -> Vec<Block> {
         let caption = "The darker a cell, the more operations ended then with that latency.".to_owned();
         Block::Plot { title: format!("Heat map of {}", plotted.name()), caption, data }
     };
-    systems.iter().filter(|plotted| plotted.system.report.latency_us.samples > 0).map(map).collect()
+    systems.iter().filter(|plotted| plotted.system.latency_us.samples > 0).map(map).collect()
 }
 
 /// The steps of the median put and of the slowest puts, as two stacked bars.

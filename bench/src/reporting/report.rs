@@ -5,19 +5,24 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_load::arrivals::Arrivals;
+use ringraft_load::driver::{LoadSpec, Measurement, Pacing};
+use ringraft_load::figures::{LatencyPercentiles, rounded};
+use ringraft_load::nodes::RunEvents;
+use ringraft_load::recorder::Recorder;
+use ringraft_load::steps::StepsReport;
+use ringraft_load::targets::TargetFacts;
+use ringraft_load::targets::operation::{ErrorKind, KEY_BYTES};
+use ringraft_load::team::GeneratorReport;
+use ringraft_load::verification::Verification;
+use ringraft_load::workload::{KeyDistribution, LoadKind, Mix};
 use serde::{Deserialize, Deserializer, Serialize};
 
-pub use crate::compat::system_report;
-use crate::figures::{LatencyPercentiles, rounded};
-use crate::load::arguments::{BenchArgs, TargetName};
-use crate::load::driver::{LoadSpec, Measurement, Pacing};
-use crate::load::recorder::{ErrorKind, Recorder};
-use crate::load::turns::MedianRatio;
-use crate::load::workload::{KEY_BYTES, KeyDistribution, LoadKind};
-use crate::targets::TargetFacts;
+use crate::flags::{BenchArgs, TargetName};
+use crate::reporting::causes::Cause;
+use crate::turns::MedianRatio;
 use crate::watch::host::HostFacts;
 use crate::watch::machine::{self, BareReport, MachineReport, Watched};
-use crate::watch::steps::{StepsReport, Traced};
 use crate::watch::system::{ResourceSample, ServerProcess};
 
 /// One of a fixed set of names: a protocol, a mode or a kind of error. The alias keeps serde from borrowing the string
@@ -78,8 +83,9 @@ pub struct NodeReport {
     pub log_flushes_per_op: Option<f64>,
 }
 
-/// The figures of one system.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// The figures of one system. A new key of the report is a field here. It needs a default, or `bench merge` refuses the
+/// reports of earlier releases.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SystemReport {
     /// The system.
     pub target: TargetName,
@@ -158,6 +164,50 @@ pub struct SystemReport {
     pub warnings: Vec<String>,
     /// Each round by itself.
     pub rounds: Vec<RoundReport>,
+    pub(crate) workload: Option<Mix>,
+    /// The operations and keys of that workload, in words.
+    pub(crate) mix: Option<String>,
+    /// The rate of an open loop.
+    pub(crate) asked_ops_s: Option<u64>,
+    /// How an open loop spread its operations over time.
+    pub(crate) arrivals: Option<Arrivals>,
+    /// The rate that random arrivals really had. It differs from the asked one by chance.
+    pub(crate) drawn_ops_s: Option<f64>,
+    /// The share of the operations that failed.
+    #[serde(default)]
+    pub(crate) error_rate: f64,
+    pub(crate) value_bytes_max: usize,
+    /// The number in the first key; `None` if merged generators had different ones.
+    pub(crate) first_key: Option<u64>,
+    pub(crate) insert: Option<KindReport>,
+    pub(crate) scan: Option<KindReport>,
+    pub(crate) read_modify_write: Option<KindReport>,
+    pub(crate) compare_and_set: Option<KindReport>,
+    /// Compare-and-sets that found another value. They are no errors.
+    pub(crate) conflicts: Option<u64>,
+    pub(crate) generator: GeneratorReport,
+    #[serde(flatten)]
+    pub(crate) events: RunEvents,
+    pub(crate) verification: Option<Verification>,
+    /// Whether the system reached the goal of the default run, regardless of the requested rate.
+    pub(crate) goal_reached: bool,
+    /// What happened, the most important first; empty for a calm run.
+    #[serde(default)]
+    pub(crate) verdict: Vec<String>,
+    /// The causes that the verdict names.
+    #[serde(default)]
+    pub(crate) causes: Vec<Cause>,
+    /// The cause of the p99 in words, if it lies in the machine.
+    #[serde(default)]
+    pub(crate) disturbances: Vec<String>,
+    /// The start and end of each stall, in seconds.
+    #[serde(default)]
+    pub(crate) stalls_s: Vec<[f64; 2]>,
+    /// Whether there were stalls, and the system answered at the offered rate for most of the time beside them.
+    #[serde(skip)]
+    pub(crate) keeps_up_outside_stalls: bool,
+    /// How many cores a temporary cluster left unused, and the flags that would use more of them.
+    pub(crate) unused_cores: Option<String>,
 }
 
 /// The first system's figures divided by a rival's, as medians over the rounds.
@@ -238,14 +288,14 @@ impl Floor {
 
     /// One flush and one round trip.
     #[must_use]
-    pub fn sum_us(&self) -> f64 {
+    pub(crate) fn sum_us(&self) -> f64 {
         self.flush_us + self.round_trip_us
     }
 
     /// The minimum latency of a replicated put on nodes that share one disk: a client-leader round trip, a
     /// leader-follower round trip, and a majority flush.
     #[must_use]
-    pub fn replicated_us(&self) -> f64 {
+    pub(crate) fn replicated_us(&self) -> f64 {
         self.majority_flush_us + 2.0 * self.round_trip_us
     }
 }
@@ -269,22 +319,26 @@ pub struct BenchReport {
 }
 
 impl BenchReport {
+    /// The first system and its rivals.
+    pub(crate) fn systems(&self) -> impl Iterator<Item = &SystemReport> {
+        std::iter::once(&self.system).chain(&self.rivals)
+    }
+
     /// Whether the run completed, and every system had operations and no errors.
     #[must_use]
     pub fn ok(&self) -> bool {
-        let mut systems = std::iter::once(&self.system).chain(&self.rivals);
-        !self.run.interrupted && systems.all(|system| system.errors == 0 && system.operations > 0)
+        !self.run.interrupted && self.systems().all(|system| system.errors == 0 && system.operations > 0)
     }
 
     /// One JSON object on one line.
     #[must_use]
-    pub fn to_json(&self) -> String {
+    pub(crate) fn to_json(&self) -> String {
         serde_json::to_string(self).expect("a report has only string keys")
     }
 }
 
 /// One round as it was measured.
-pub struct MeasuredRound {
+pub(crate) struct MeasuredRound {
     /// What the loop measured.
     pub outcome: Measurement,
     /// The servers at the beginning of the window.
@@ -293,8 +347,6 @@ pub struct MeasuredRound {
     pub after: Option<ResourceSample>,
     /// The machine samples of the window; `None` for remote servers.
     pub watched: Option<Watched>,
-    /// The last writes with their latency breakdown, if the nodes reported timestamps.
-    pub traced: Vec<Traced>,
 }
 
 /// Computes the growth of resource counters, summed over rounds. A figure that any round lacks is `None`.
@@ -361,14 +413,14 @@ fn round_report(round: &MeasuredRound) -> RoundReport {
 
 /// The environment that a system ran in.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Deployment<'a> {
+pub(crate) struct Deployment<'a> {
     /// The server processes; empty if they are remote.
     pub servers: &'a [ServerProcess],
     /// The machine before the load.
     pub before_load: Option<BareReport>,
 }
 
-/// Makes the figures of one system, without steps and verdict; `total` is the sum of the rounds' recorders.
+/// Makes the figures of one system, without steps, events and verdict; `total` is the sum of the rounds' recorders.
 pub(crate) fn of_system(
     target: TargetName,
     args: &BenchArgs,
@@ -426,6 +478,13 @@ pub(crate) fn of_system(
         settings: facts.settings,
         warnings: facts.warnings,
         rounds: rounds.iter().map(round_report).collect(),
+        workload: args.workload,
+        mix: args.blend().map(|blend| blend.description()),
+        asked_ops_s: (!args.closed).then_some(args.rate),
+        arrivals: (!args.closed).then_some(args.arrivals),
+        value_bytes_max: args.value_bytes_max(),
+        first_key: Some(args.first_key),
+        ..SystemReport::default()
     }
 }
 
@@ -446,7 +505,7 @@ fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {
 
 /// Compares `first` with `rival`: the median of the ratios of adjacent rounds.
 #[must_use]
-pub fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
+pub(crate) fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
     let median_of = |read: &dyn Fn(&RoundReport) -> Option<f64>| {
         let pairs = first.rounds.iter().zip(&rival.rounds);
         let ratios = pairs.filter_map(|(ours, theirs)| Some((read(ours)?, read(theirs)?)));

@@ -21,15 +21,14 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use ringraft_page::internal::{Block, Grid, Page, Tile, Tone};
+use ringraft_load::figures::{count, time};
+use ringraft_load::nodes::EventKind;
+use ringraft_load::steps::{self, StepsReport};
+use ringraft_page::{Block, Grid, Page, Tile, Tone};
 
-use super::findings::{JudgedReport, JudgedSystem};
 use super::pictures::{self, Plotted};
-use super::report::Ratio;
+use super::report::{BenchReport, Ratio, SystemReport};
 use super::table;
-use crate::figures::{count, time};
-use crate::watch::nodes::EventKind;
-use crate::watch::steps::{self, StepsReport};
 
 /// The maximum number of rows in a table of events.
 const ROWS_MAX: usize = 100;
@@ -43,12 +42,12 @@ const HINT: &str = "Point at a plot for its values. Drag to zoom all plots over 
     A click in a legend hides or shows a series.";
 
 /// Builds the page. `met` has a sentence for each condition of `--fail-if` that is met.
-pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[String]) -> Page {
+pub(super) fn page(report: &BenchReport, systems: &[Plotted<'_>], met: &[String]) -> Page {
     let mut blocks = summary_section(report, met);
 
     blocks.extend(over_time_section(systems));
     blocks.extend(percentiles_section(systems));
-    if let Some(steps) = &report.first.report.steps {
+    if let Some(steps) = &report.system.steps {
         blocks.extend(steps_section(steps));
     }
 
@@ -64,11 +63,11 @@ pub(super) fn page(report: &JudgedReport<'_>, systems: &[Plotted<'_>], met: &[St
 // The summary
 
 /// The top of the page: the load in one line, the tiles, the verdicts, and the first system's warnings.
-fn summary_section(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
-    let first = report.first;
+fn summary_section(report: &BenchReport, met: &[String]) -> Vec<Block> {
+    let first = &report.system;
     let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(headline_tiles(first))];
 
-    for (rival, ratio) in rivals(report).zip(report.ratios) {
+    for (rival, ratio) in report.rivals.iter().zip(&report.ratios) {
         let ratio = table::shown_ratio(ratio, table::is_generator_limit(first, rival));
         blocks.push(Block::Tiles(ratio_tiles(first, rival, &ratio)));
     }
@@ -77,21 +76,17 @@ fn summary_section(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     for warning in table::warnings(first) {
         blocks.push(Block::Warning(warning));
     }
-    blocks.extend(first.findings.unused_cores.clone().map(Block::Note));
+    blocks.extend(first.unused_cores.clone().map(Block::Note));
     blocks
 }
 
-fn rivals<'a>(report: &JudgedReport<'a>) -> impl Iterator<Item = JudgedSystem<'a>> {
-    report.systems().skip(1)
-}
-
 /// Tiles with a system's throughput, latency and errors.
-fn headline_tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Tile> {
+fn headline_tiles(report: &SystemReport) -> Vec<Tile> {
     let latency = report.latency_us;
     let operations = count(report.operations as f64);
 
     // Only an open loop asks for a rate.
-    let offered = match findings.asked_ops_s {
+    let offered = match report.asked_ops_s {
         Some(rate) => format!("of {} offered", count(rate as f64)),
         None => String::new(),
     };
@@ -106,10 +101,9 @@ fn headline_tiles(JudgedSystem { report, findings }: JudgedSystem<'_>) -> Vec<Ti
 }
 
 /// Tiles with the first system's figures divided by a rival's, and one with the rival's errors.
-fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) -> Vec<Tile> {
-    let theirs = rival.report;
-    let name = theirs.target.name();
-    let rounds = theirs.rounds.len();
+fn ratio_tiles(first: &SystemReport, rival: &SystemReport, ratio: &Ratio) -> Vec<Tile> {
+    let name = rival.target.name();
+    let rounds = rival.rounds.len();
 
     let ratio_tile = |what: &str, ratio: Option<f64>, better: Better, their_figure: String| {
         let value = ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}×"));
@@ -120,14 +114,14 @@ fn ratio_tiles(first: JudgedSystem<'_>, rival: JudgedSystem<'_>, ratio: &Ratio) 
         Tile { tone: ratio_tone(ratio, better), ..tile(&format!("{what} / {name}"), value, detail) }
     };
 
-    let throughput = format!("{} ops/s", first.report.target.name());
-    let their_cpu = theirs.server_cpu_us_per_op.map_or("-".to_owned(), |us| format!("{us:.1} us"));
+    let throughput = format!("{} ops/s", first.target.name());
+    let their_cpu = rival.server_cpu_us_per_op.map_or("-".to_owned(), |us| format!("{us:.1} us"));
     vec![
-        ratio_tile(&throughput, ratio.achieved, Better::Higher, count(theirs.achieved_ops_s)),
-        ratio_tile("p50", ratio.p50, Better::Lower, time(theirs.latency_us.p50)),
-        ratio_tile("p99", ratio.p99, Better::Lower, time(theirs.latency_us.p99)),
+        ratio_tile(&throughput, ratio.achieved, Better::Higher, count(rival.achieved_ops_s)),
+        ratio_tile("p50", ratio.p50, Better::Lower, time(rival.latency_us.p50)),
+        ratio_tile("p99", ratio.p99, Better::Lower, time(rival.latency_us.p99)),
         ratio_tile("CPU", ratio.server_cpu, Better::Lower, their_cpu),
-        errors_tile(&format!("errors of {name}"), theirs.errors, rival_remark(rival).to_owned()),
+        errors_tile(&format!("errors of {name}"), rival.errors, rival_remark(rival).to_owned()),
     ]
 }
 
@@ -154,8 +148,8 @@ fn ratio_tone(ratio: Option<f64>, better: Better) -> Tone {
 }
 
 /// Points to a rival's stalls or warnings. They can distort the ratios, but stand far below them on the page.
-fn rival_remark(rival: JudgedSystem<'_>) -> &'static str {
-    if !rival.findings.stalls_s.is_empty() {
+fn rival_remark(rival: &SystemReport) -> &'static str {
+    if !rival.stalls_s.is_empty() {
         "it stalled: see Figures"
     } else if !table::warnings(rival).is_empty() {
         "it has warnings: see Figures"
@@ -175,14 +169,14 @@ fn errors_tile(name: &str, errors: u64, detail: String) -> Tile {
 
 /// The verdicts: checks of linearizability that did not pass, the first system's story, whether it reached its goal,
 /// the conditions of `--fail-if` that are `met`, and the checks that passed.
-fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
+fn verdicts(report: &BenchReport, met: &[String]) -> Vec<Block> {
     let mut blocks = Vec::new();
 
     // A check that has failed or is undecided comes first. Those that have passed share one line at the end.
     let mut passed = Vec::new();
     for system in report.systems() {
-        let Some(verification) = &system.findings.verification else { continue };
-        let verdict = verification.verdict(system.report.target.name());
+        let Some(verification) = &system.verification else { continue };
+        let verdict = verification.verdict(system.target.name());
         if verification.linearizable == Some(true) {
             passed.push(verdict);
             continue;
@@ -195,7 +189,7 @@ fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
     }
 
     blocks.extend(story_blocks(report));
-    blocks.push(goal_verdict(report.first));
+    blocks.push(goal_verdict(&report.system));
     for sentence in met {
         blocks.push(Block::Verdict(Tone::Bad, sentence.clone()));
     }
@@ -207,12 +201,12 @@ fn verdicts(report: &JudgedReport<'_>, met: &[String]) -> Vec<Block> {
 }
 
 /// The first system's story. Its most important sentence stands out, and the others follow as warnings.
-fn story_blocks(report: &JudgedReport<'_>) -> Vec<Block> {
-    let Some((most_important, others)) = report.first.findings.verdict.split_first() else { return Vec::new() };
+fn story_blocks(report: &BenchReport) -> Vec<Block> {
+    let Some((most_important, others)) = report.system.verdict.split_first() else { return Vec::new() };
 
     // In a comparison, a sentence must say which system it is about.
     let is_comparison = !report.ratios.is_empty();
-    let prefix = if is_comparison { format!("{}: ", report.first.report.target.name()) } else { String::new() };
+    let prefix = if is_comparison { format!("{}: ", report.system.target.name()) } else { String::new() };
 
     let mut blocks = vec![Block::Verdict(Tone::Notable, format!("{prefix}{most_important}"))];
     for sentence in others {
@@ -222,11 +216,11 @@ fn story_blocks(report: &JudgedReport<'_>) -> Vec<Block> {
 }
 
 /// Says whether a system did what was asked of it.
-fn goal_verdict(system: JudgedSystem<'_>) -> Block {
+fn goal_verdict(system: &SystemReport) -> Block {
     let (is_reached, sentence) = system.goal();
 
     // A short stall need not show in the p99. Such a run reaches its goal, but does not get the colour of a good one.
-    let has_stalled = !system.findings.stalls_s.is_empty();
+    let has_stalled = !system.stalls_s.is_empty();
     let tone = if is_reached && has_stalled { Tone::Plain } else { Tone::of(is_reached) };
     Block::Verdict(tone, sentence)
 }
@@ -260,7 +254,7 @@ fn steps_section(report: &StepsReport) -> Vec<Block> {
 // The details
 
 /// The table of all figures, the notes on each system, the comparisons, and the rivals' stories and warnings.
-fn figures_section(report: &JudgedReport<'_>) -> Vec<Block> {
+fn figures_section(report: &BenchReport) -> Vec<Block> {
     let mut blocks = vec![Block::Heading("Figures".to_owned()), Block::Table(table::rows(report))];
 
     for system in report.systems() {
@@ -273,9 +267,9 @@ fn figures_section(report: &JudgedReport<'_>) -> Vec<Block> {
     }
 
     // The first system has its story and its warnings in the summary.
-    for rival in rivals(report) {
-        for sentence in &rival.findings.verdict {
-            blocks.push(Block::Warning(format!("{}: {sentence}", rival.report.target.name())));
+    for rival in &report.rivals {
+        for sentence in &rival.verdict {
+            blocks.push(Block::Warning(format!("{}: {sentence}", rival.target.name())));
         }
         for warning in table::warnings(rival) {
             blocks.push(Block::Warning(warning));
@@ -285,18 +279,18 @@ fn figures_section(report: &JudgedReport<'_>) -> Vec<Block> {
 }
 
 /// A table with one row per event of the nodes. Events of the machine are only counted, because the plots show them.
-fn events_section(system: JudgedSystem<'_>) -> Vec<Block> {
+fn events_section(system: &SystemReport) -> Vec<Block> {
     let mut blocks = Vec::new();
 
     // The sums cover all events, also those that get no row.
-    let sums = system.findings.events.sums();
+    let sums = system.events.sums();
     if !sums.is_empty() {
-        blocks.push(Block::Heading(format!("Events of {}", system.report.target.name())));
+        blocks.push(Block::Heading(format!("Events of {}", system.target.name())));
     }
 
     // If there are too many rows, long events and those near a stall are preferred.
-    let stalls: Vec<_> = system.findings.stalls_s.iter().map(|[from, to]| *from..*to).collect();
-    let mut shown = system.findings.events.clone();
+    let stalls: Vec<_> = system.stalls_s.iter().map(|[from, to]| *from..*to).collect();
+    let mut shown = system.events.clone();
     shown.listed.retain(|event| !MACHINE_EVENTS.contains(&event.kind));
     shown.keep(ROWS_MAX, &stalls);
 
@@ -327,7 +321,7 @@ fn sum_sentence(kind: EventKind, number: u64, seconds: f64, are_some_dropped: bo
 }
 
 /// Says which version ran, when, with which command, and on which machine.
-fn run_section(report: &JudgedReport<'_>) -> Vec<Block> {
+fn run_section(report: &BenchReport) -> Vec<Block> {
     // The time may come from a report file, which can hold any number.
     let started = UNIX_EPOCH + Duration::from_secs(report.run.started_unix_s.min(UNIX_S_MAX));
     let started = humantime::format_rfc3339_seconds(started);

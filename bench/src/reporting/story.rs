@@ -35,14 +35,15 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use ringraft_load::figures::{count, rounded, time};
+use ringraft_load::ledger::Suspect;
+use ringraft_load::nodes::{EventKind, NODE_SLACK_S, RunEvent, RunEvents};
+use ringraft_load::stalls::{STALL_S, Stall, Stalls, length};
+use ringraft_load::timeline::Placed;
+
 use super::causes::{Cause, Witness};
-use super::findings::{GOAL_P99_US, KEEPS_UP};
+use super::goal::{GOAL_P99_US, KEEPS_UP};
 use super::report::SystemReport;
-use crate::figures::{count, rounded, time};
-use crate::load::stalls::{STALL_S, Stall, Stalls, length};
-use crate::load::timeline::Placed;
-use crate::watch::ledger::Suspect;
-use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent, RunEvents};
 
 /// A wait is a stall if it lasts at least [`STALL_S`], and at least this many times the median latency of a calm
 /// interval.
@@ -76,8 +77,6 @@ pub(super) struct Story {
     /// The start and end of each stall, in seconds.
     pub(super) stalls_s: Vec<[f64; 2]>,
     pub(super) keeps_up_outside_stalls: bool,
-    /// A sentence on what explains the tail; `None` if the tail is short.
-    pub(super) of_tail: Option<String>,
     /// The cause of the tail in words, if it lies in the machine.
     pub(super) disturbances: Vec<String>,
 }
@@ -398,22 +397,14 @@ impl Evidence<'_> {
         let has_task = causes.iter().any(|cause| cause.task.is_some());
         let is_behind = self.system.achieved_ops_s < KEEPS_UP * self.system.offered_ops_s;
         let is_queueing = self.is_generator_limit || (is_behind && !story.keeps_up_outside_stalls);
-        let (sentence, is_news) = if !causes.is_empty() {
+        if causes.is_empty() {
+            if !is_from_stalls && !is_queueing {
+                story.sentences.push(format!("the cause of the p99 of {p99} is not known"));
+            }
+        } else if has_task || !is_from_stalls {
             let clauses: Vec<String> = causes.iter().map(cause_clause).collect();
-            (
-                format!("the p99 of {p99} comes from times in which {}", clauses.join(", and ")),
-                has_task || !is_from_stalls,
-            )
-        } else if is_from_stalls {
-            (format!("the p99 of {p99} comes from the stalls"), false)
-        } else {
-            (format!("the cause of the p99 of {p99} is not known"), !is_queueing)
-        };
-
-        if is_news {
-            story.sentences.push(sentence.clone());
+            story.sentences.push(format!("the p99 of {p99} comes from times in which {}", clauses.join(", and ")));
         }
-        story.of_tail = Some(sentence);
         story.causes.extend(causes);
     }
 }

@@ -4,15 +4,13 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use ringraft_page::internal::{Grid, printable};
+use ringraft_load::arrivals::Arrivals;
+use ringraft_load::figures::{LatencyPercentiles, count, time};
+use ringraft_load::nodes::{EventKind, NODE_SLACK_S, RunEvent};
+use ringraft_load::steps;
+use ringraft_page::{Grid, printable};
 
-pub use crate::compat::format;
-use crate::figures::{LatencyPercentiles, count, time};
-use crate::load::arrivals::Arrivals;
-use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
-use crate::reporting::report::{NodeReport, Ratio, SystemReport};
-use crate::watch::nodes::{EventKind, NODE_SLACK_S, RunEvent};
-use crate::watch::steps;
+use crate::reporting::report::{BenchReport, NodeReport, Ratio, SystemReport};
 
 /// More events than this are only counted.
 const EVENTS_SHOWN_MAX: usize = 6;
@@ -21,45 +19,44 @@ const EVENTS_SHOWN_MAX: usize = 6;
 const BEHIND_ADVICE: &str = "at a rate beyond the system, latency is mostly queueing. Measure its highest rate with --closed, \
     or its highest rate below 10 ms with `ringraft bench sweep --search`";
 
-pub(crate) fn format_judged(report: &JudgedReport<'_>) -> String {
+pub(crate) fn format(report: &BenchReport) -> String {
     let columns = columns(report);
     let mut lines = vec![head(report), host(report), grid(&columns, plain_rows(ROWS_OF_COST, &columns)).text()];
     for system in report.systems() {
         lines.extend(notes(system));
-        lines.extend(system.report.steps.as_ref().map(steps::format));
+        lines.extend(system.steps.as_ref().map(steps::format));
         lines.extend(events(system));
     }
     lines.extend([String::new(), grid(&columns, result_rows(&columns)).text()]);
     lines.extend(comparisons(report));
     lines.extend(report.systems().flat_map(warnings));
-    lines.extend(report.systems().flat_map(|system| named(system.report, system.findings.verdict.clone())));
-    if is_overloaded(report.first) {
-        lines.extend(named(report.first.report, [BEHIND_ADVICE.to_owned()]));
+    lines.extend(report.systems().flat_map(|system| named(system, system.verdict.clone())));
+    if is_overloaded(&report.system) {
+        lines.extend(named(&report.system, [BEHIND_ADVICE.to_owned()]));
     }
-    lines.extend(named(report.first.report, report.first.findings.unused_cores.clone()));
-    lines.push(report.first.goal().1);
+    lines.extend(named(&report.system, report.system.unused_cores.clone()));
+    lines.push(report.system.goal().1);
     lines.extend(verification(report));
     printable(&lines.join("\n"))
 }
 
 /// Whether the system fell behind an open loop, and neither the generator nor a failure or a stall explains that.
-fn is_overloaded(system: JudgedSystem<'_>) -> bool {
-    let has_failure = system.findings.events.listed.iter().any(|event| event.kind == EventKind::Election);
-    let is_explained = system.findings.generator.limit.is_some() || system.findings.keeps_up_outside_stalls;
+fn is_overloaded(system: &SystemReport) -> bool {
+    let has_failure = system.events.listed.iter().any(|event| event.kind == EventKind::Election);
+    let is_explained = system.generator.limit.is_some() || system.keeps_up_outside_stalls;
     system.is_behind() && !is_explained && !has_failure
 }
 
 /// The violations, and then each system's verdict.
-pub(crate) fn verification(report: &JudgedReport<'_>) -> Vec<String> {
-    let verified =
-        || report.systems().filter_map(|it| Some((it.report.target.name(), it.findings.verification.as_ref()?)));
+pub(crate) fn verification(report: &BenchReport) -> Vec<String> {
+    let verified = || report.systems().filter_map(|it| Some((it.target.name(), it.verification.as_ref()?)));
     let violations =
         verified().filter(|it| !it.1.violation.is_empty()).map(|it| format!("{}: {}", it.0, it.1.violation.join("\n")));
     violations.chain(verified().map(|it| it.1.verdict(it.0))).collect()
 }
 
-pub(super) fn is_generator_limit(first: JudgedSystem<'_>, rival: JudgedSystem<'_>) -> bool {
-    [first, rival].iter().any(|system| system.findings.generator.limit.is_some())
+pub(super) fn is_generator_limit(first: &SystemReport, rival: &SystemReport) -> bool {
+    [first, rival].iter().any(|system| system.generator.limit.is_some())
 }
 
 /// If the generator was the limit, rates and latencies describe it, so only the servers' CPU time is compared.
@@ -68,16 +65,16 @@ pub(super) fn shown_ratio(ratio: &Ratio, is_limited: bool) -> Ratio {
 }
 
 /// The ratios to the rivals and to the floor.
-pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
+pub(crate) fn comparisons(report: &BenchReport) -> Vec<String> {
     let mut text = String::new();
-    for (ratio, rival) in report.ratios.iter().zip(report.systems().skip(1)) {
-        let is_limited = is_generator_limit(report.first, rival);
+    for (ratio, rival) in report.ratios.iter().zip(&report.rivals) {
+        let is_limited = is_generator_limit(&report.system, rival);
         let ratio = shown_ratio(ratio, is_limited);
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,
             "{} / {}:{}{}{}{}{}",
-            report.first.report.target.name(),
+            report.system.target.name(),
             ratio.rival.name(),
             part("throughput", ratio.achieved),
             part("p50", ratio.p50),
@@ -93,41 +90,41 @@ pub(crate) fn comparisons(report: &JudgedReport<'_>) -> Vec<String> {
             time(floor.flush_us),
             time(floor.round_trip_us),
             time(floor.sum_us()),
-            report.first.report.latency_us.p50 / floor.sum_us(),
+            report.system.latency_us.p50 / floor.sum_us(),
         );
         let _ = writeln!(
             text,
             "floor of {} nodes on this one disk: flush of a majority {} + two round trips = {}; {:.1} times that",
-            report.first.report.nodes,
+            report.system.nodes,
             time(floor.majority_flush_us),
             time(floor.replicated_us()),
-            report.first.report.latency_us.p50 / floor.replicated_us(),
+            report.system.latency_us.p50 / floor.replicated_us(),
         );
     }
     text.lines().map(String::from).collect()
 }
 
 /// The load in one line.
-pub(crate) fn head(report: &JudgedReport<'_>) -> String {
-    let (system, findings, run) = (report.first.report, report.first.findings, report.run);
+pub(crate) fn head(report: &BenchReport) -> String {
+    let BenchReport { system, run, .. } = report;
     let load = if system.mode == "open" {
         format!(
             "open loop{}, {} ops/s offered",
-            if findings.arrivals == Some(Arrivals::Poisson) { " with Poisson arrivals" } else { "" },
-            count(findings.asked_ops_s.map_or(system.offered_ops_s, |asked| asked as f64))
+            if system.arrivals == Some(Arrivals::Poisson) { " with Poisson arrivals" } else { "" },
+            count(system.asked_ops_s.map_or(system.offered_ops_s, |asked| asked as f64))
         )
     } else {
         format!("closed loop, {} clients x {} outstanding", system.clients, system.pipeline)
     };
-    let sizes = Some(findings.value_bytes_max).filter(|max| *max > system.value_bytes);
-    let generators = match (findings.generator.processes, findings.generator.threads) {
+    let sizes = Some(system.value_bytes_max).filter(|max| *max > system.value_bytes);
+    let generators = match (system.generator.processes, system.generator.threads) {
         (_, ..=1) => String::new(),
         (1, threads) => format!(" by {threads} threads"),
         (processes, threads) => format!(" by {threads} threads of {processes} generators"),
     };
     format!(
         "{load}{generators}; {}, {} B values, {} keys; window {} s after {} s of warm-up{}{}{}",
-        findings.operations(run),
+        system.load_in_words(run),
         sizes.map_or(system.value_bytes.to_string(), |max| format!("{} to {max}", system.value_bytes)),
         count(run.keys as f64),
         system.duration_s,
@@ -169,14 +166,14 @@ const ROWS_OF_COST: &[TableRow] = &[
 ];
 
 /// A system under its heading.
-type Column<'a> = (&'a str, JudgedSystem<'a>);
+type Column<'a> = (&'a str, &'a SystemReport);
 
-fn columns<'a>(report: &JudgedReport<'a>) -> Vec<Column<'a>> {
-    report.systems().map(|system| (system.report.target.name(), system)).collect()
+fn columns(report: &BenchReport) -> Vec<Column<'_>> {
+    report.systems().map(|system| (system.target.name(), system)).collect()
 }
 
 /// All figures of a report in one table, with a column for each system.
-pub(crate) fn rows(report: &JudgedReport<'_>) -> Grid {
+pub(crate) fn rows(report: &BenchReport) -> Grid {
     figures(&columns(report))
 }
 
@@ -189,38 +186,38 @@ fn grid(columns: &[Column<'_>], rows: Vec<Vec<String>>) -> Grid {
     Grid { rows, ..Grid::new(std::iter::once("").chain(columns.iter().map(|column| column.0))) }
 }
 
-fn row(name: &str, columns: &[Column<'_>], read: impl Fn(JudgedSystem<'_>) -> String) -> Vec<String> {
+fn row(name: &str, columns: &[Column<'_>], read: impl Fn(&SystemReport) -> String) -> Vec<String> {
     std::iter::once(name.to_owned()).chain(columns.iter().map(|column| read(column.1))).collect()
 }
 
 fn plain_rows(rows: &[TableRow], columns: &[Column<'_>]) -> Vec<Vec<String>> {
-    rows.iter().map(|(name, read)| row(name, columns, |system| read(system.report))).collect()
+    rows.iter().map(|(name, read)| row(name, columns, read)).collect()
 }
 
 /// The rows with rates, errors and latencies.
 fn result_rows(columns: &[Column<'_>]) -> Vec<Vec<String>> {
     let systems = || columns.iter().map(|column| column.1);
     let mut rows = plain_rows(ROWS, columns);
-    let kinds: BTreeSet<_> = systems().flat_map(|it| it.findings.kinds(it.report)).map(|kind| kind.0).collect();
+    let kinds: BTreeSet<_> = systems().flat_map(SystemReport::kinds).map(|kind| kind.0).collect();
     if kinds.len() > 1 {
         for kind in kinds {
             rows.push(row(&format!("{} latency p50 / p99", kind.name()), columns, |system| {
-                let found = system.findings.kinds(system.report).into_iter().find(|found| found.0 == kind);
+                let found = system.kinds().into_iter().find(|found| found.0 == kind);
                 found.map_or(none(), |found| pair(&found.1.latency_us))
             }));
         }
     }
-    if systems().any(|system| system.findings.conflicts.is_some()) {
+    if systems().any(|system| system.conflicts.is_some()) {
         rows.push(row("conflicts", columns, |system| {
-            system.findings.conflicts.map_or(none(), |conflicts| count(conflicts as f64))
+            system.conflicts.map_or(none(), |conflicts| count(conflicts as f64))
         }));
     }
     rows
 }
 
 /// Settings and details of one system.
-pub(crate) fn notes(system: JudgedSystem<'_>) -> Vec<String> {
-    let (system, mut notes) = (system.report, Vec::new());
+pub(crate) fn notes(system: &SystemReport) -> Vec<String> {
+    let mut notes = Vec::new();
     if !system.settings.is_empty() {
         notes
             .push(system.settings.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", "));
@@ -239,15 +236,15 @@ pub(crate) fn notes(system: JudgedSystem<'_>) -> Vec<String> {
 }
 
 /// The reasons to read the figures of one system with care.
-pub(crate) fn warnings(system: JudgedSystem<'_>) -> Vec<String> {
-    let warnings = system.report.warnings.iter().map(|warning| format!("warning: {warning}"));
-    let generator = system.findings.generator.limit.iter().map(|why| format!("the generator was the limit: {why}"));
-    named(system.report, warnings.chain(generator))
+pub(crate) fn warnings(system: &SystemReport) -> Vec<String> {
+    let warnings = system.warnings.iter().map(|warning| format!("warning: {warning}"));
+    let generator = system.generator.limit.iter().map(|why| format!("the generator was the limit: {why}"));
+    named(system, warnings.chain(generator))
 }
 
 /// A line for each event, and one line that counts the others: those that recur outside of any stall, or all if they are many.
-fn events(system: JudgedSystem<'_>) -> Vec<String> {
-    let Findings { events, stalls_s, .. } = system.findings;
+fn events(system: &SystemReport) -> Vec<String> {
+    let SystemReport { events, stalls_s, .. } = system;
     let is_in_stall = |event: &RunEvent| {
         stalls_s.iter().any(|[from_s, to_s]| {
             event.at_s <= to_s + NODE_SLACK_S && from_s - NODE_SLACK_S <= event.at_s + event.length_s
@@ -276,7 +273,7 @@ fn events(system: JudgedSystem<'_>) -> Vec<String> {
         let counts: Vec<String> = counts.iter().map(|(topic, count)| format!("{count} x {topic}")).collect();
         lines.push(format!("events: {}", counts.join(", ")));
     }
-    named(system.report, lines)
+    named(system, lines)
 }
 
 /// The name under which an event is counted.
@@ -298,13 +295,13 @@ fn node(node: &NodeReport) -> String {
 }
 
 /// The machine in one line.
-pub(crate) fn host(report: &JudgedReport<'_>) -> String {
+pub(crate) fn host(report: &BenchReport) -> String {
     let mut text = report.host.summary();
     for disk in &report.host.disks {
         let cache = disk.write_cache.as_deref().unwrap_or("unknown");
         let _ = write!(text, "; {} on {} ({}, cache {cache})", disk.filesystem, disk.device, disk.mount_point);
     }
-    if let Some(steal) = report.first.report.steal_percent.filter(|steal| *steal >= 0.5) {
+    if let Some(steal) = report.system.steal_percent.filter(|steal| *steal >= 0.5) {
         let _ = write!(text, "; steal {steal:.1}%");
     }
     text

@@ -2,22 +2,23 @@
 
 use std::sync::mpsc;
 
+use ringraft_load::clock::MonotonicClock;
+use ringraft_load::collector::Collector;
+use ringraft_load::driver::journal::{Finished, JournalPage, ToCollector};
+use ringraft_load::nodes::{EventKind, NodeNews};
+use ringraft_load::recorder::Recorder;
+use ringraft_load::targets::TargetFacts;
+use ringraft_load::targets::operation::ErrorKind;
+use ringraft_load::timeline::{INTERVALS_MAX, Timeline};
+use ringraft_load::workload::LoadKind;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::ended::{Ended, Recording};
 use super::report::{BenchReport, Deployment, SystemReport, of_system};
-use crate::clock::MonotonicClock;
-use crate::load::arguments::{BenchArgs, TargetName};
-use crate::load::collector::Collector;
-use crate::load::driver::journal::{Finished, JournalPage, ToCollector};
-use crate::load::recorder::{ErrorKind, Recorder};
-use crate::load::timeline::{INTERVALS_MAX, Timeline};
-use crate::load::workload::LoadKind;
+use crate::flags::{BenchArgs, TargetName};
 use crate::runner::run::run_facts;
-use crate::targets::TargetFacts;
 use crate::watch::host::HostFacts;
-use crate::watch::nodes::{EventKind, NodeNews};
 
 const MS: u64 = 1_000_000;
 const S: u64 = 1_000 * MS;
@@ -39,13 +40,13 @@ impl MadeUpDay {
 
     fn event(&mut self, kind: EventKind, node: u64, at_ns: u64, length_ns: u64) {
         let text = format!("{} {node}", kind.name());
-        self.messages.push(ToCollector::News(NodeNews::OfNode { at_ns, length_ns, node, kind, text }));
+        self.messages.push(ToCollector::News(NodeNews::of_node(at_ns, length_ns, node, kind, text)));
     }
 
     /// An event that concerns node 1 as a leader.
     fn event_of_leader(&mut self, kind: EventKind, node: u64, at_ns: u64, length_ns: u64) {
         let text = format!("{} {node}", kind.name());
-        let news = NodeNews::OfLeaders { at_ns, length_ns, node, kind, text, led_before: vec![1] };
+        let news = NodeNews::Event { at_ns, length_ns, node: Some(node), kind, text, led_before: vec![1] };
         self.messages.push(ToCollector::News(news));
     }
 
@@ -69,11 +70,11 @@ impl MadeUpDay {
             of_system(TargetName::Ringraft, &args, TargetFacts::default(), Deployment::default(), &[], &self.total);
         let mut system = SystemReport { duration_s: DAY_S as f64, ..system };
         let mut recording = Recording { total: self.total, windows: vec![collected.timeline], ..Recording::default() };
-        recording.findings.events = collected.events;
+        system.events = collected.events;
         recording.ledgers.push(collected.ledger);
         recording.conclude(&mut system);
-        recording.findings.generator.limit = Some("busy".to_owned());
-        let (rivals, ratios, devices, conditions, samples) = Default::default();
+        system.generator.limit = Some("busy".to_owned());
+        let (rivals, ratios, conditions, samples) = Default::default();
         let report = BenchReport {
             system,
             rivals,
@@ -82,15 +83,8 @@ impl MadeUpDay {
             run: run_facts(&args, 0, false),
             host: HostFacts::default(),
         };
-        let ended = Ended {
-            report,
-            recordings: vec![recording],
-            keys_written: 0,
-            devices,
-            conditions,
-            samples,
-            window_start_ns: 0,
-        };
+        let ended =
+            Ended { report, recordings: vec![recording], keys_written: 0, conditions, samples, window_start_ns: 0 };
         let dir = tempfile::tempdir().unwrap();
         ended.write(dir.path()).unwrap();
         (ended.figures(), dir)
@@ -200,7 +194,7 @@ fn a_day_of_hiccups_hides_no_failover() {
         assert_eq!(report["events_unlisted"]["election"][0], 8_642 - listed);
         assert!(report.to_string().len() < 200_000);
     }
-    let library_bytes = ringraft_page::internal::PLOT_LIBRARY.len();
+    let library_bytes = ringraft_page::PLOT_LIBRARY.len();
     assert!(page.len() - library_bytes < 1 << 20 && page.matches("<tr>").count() < 200);
     for part in ["8642 x election in all", ">election 2<", ">silent node 1<", ">members 5<"] {
         assert!(page.contains(part), "{part}");

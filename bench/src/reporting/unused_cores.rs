@@ -5,7 +5,7 @@
 //!
 //! Invariant: each proposed shard gets a core and a group.
 
-use crate::load::share::THREADS_MAX;
+use ringraft_load::share::THREADS_MAX;
 
 /// The most shards that `--shards` of `ringraft bench` takes.
 pub const SHARDS_MAX: u16 = 64;

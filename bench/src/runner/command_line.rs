@@ -8,13 +8,12 @@ use std::path::PathBuf;
 use clap::builder::{ArgPredicate, EnumValueParser, PossibleValue, TypedValueParser};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, ValueEnum};
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_load::arrivals::Arrivals;
+use ringraft_load::workload::Mix;
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 
-use crate::load::arguments::BenchArgs;
-use crate::load::arrivals::Arrivals;
-use crate::load::workload::Mix;
-use crate::load::ycsb::WorkloadFile;
-use crate::runner::run_arguments::RunArgs;
+use crate::flags::BenchArgs;
+use crate::flags::ycsb::WorkloadFile;
 
 /// The flags that the user has left to the generator. A program that fills in the arguments itself leaves none.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,10 +26,8 @@ pub(crate) struct Unset {
 /// All that describes a run. Call [`prepare`](Self::prepare) after parsing.
 #[derive(Clone, Debug)]
 pub struct Arguments {
-    /// The flags in `BenchArgs`, a public struct that cannot get new fields.
+    /// The flags.
     pub bench: BenchArgs,
-    /// All other flags.
-    pub run: RunArgs,
     /// Whether every single operation is kept.
     pub keeps_samples: bool,
     /// What the user must know about this run. They become warnings of its report.
@@ -43,11 +40,12 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    pub(crate) fn of(mut bench: BenchArgs, mut run: RunArgs) -> Self {
-        run.rivals.take_from_addresses(&mut bench);
+    /// The arguments that these flags stand for, without a file or variables.
+    #[must_use]
+    pub fn of(mut bench: BenchArgs) -> Self {
+        bench.take_logins_from_addresses();
         Self {
             bench,
-            run,
             keeps_samples: false,
             warnings: Vec::new(),
             given: BTreeSet::new(),
@@ -64,7 +62,7 @@ impl Arguments {
 
     /// Whether this is an open loop with Poisson arrivals.
     pub(crate) fn has_random_arrivals(&self) -> bool {
-        !self.closed && self.run.arrivals == Arrivals::Poisson
+        !self.closed && self.arrivals == Arrivals::Poisson
     }
 
     /// Reads the workload file, if there is one, and finds contradictions.
@@ -78,7 +76,7 @@ impl Arguments {
             let refused = |problem: String| format!("--workload {name}: {problem}{names}");
             let mut file = WorkloadFile::read(&path).map_err(refused)?;
             self.unset.clients &= !file.has_clients();
-            self.run.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
+            self.bench.of_file = Some(file.apply(&mut self.bench, &|flag| self.given.contains(flag)).map_err(refused)?);
             let ignored = file.ignored().join(", ");
             self.warnings.extend((!ignored.is_empty()).then(|| format!("{name}: ignored properties: {ignored}")));
         }
@@ -86,17 +84,17 @@ impl Arguments {
             let effect = "so operations that are due within that time arrive together, and not at random";
             self.warnings.push(format!("--wake lets the generator sleep for at least {:?}, {effect}", self.wake));
         }
-        if self.run.wait_replicas.is_some() && self.redis.is_none() && self.valkey.is_none() {
+        if self.wait_replicas.is_some() && self.redis.is_none() && self.valkey.is_none() {
             return Err("--wait-replicas needs --redis or --valkey; ringraft always waits for a majority".to_owned());
         }
-        self.warnings.extend(self.run.rivals.check(&self.bench)?);
-        self.run.validate(&self.bench).map_err(|error| error.to_string())
+        self.warnings.extend(self.bench.check_rivals()?);
+        self.validate().map_err(|error| error.to_string())
     }
 }
 
 impl Default for Arguments {
     fn default() -> Self {
-        Self::of(BenchArgs::defaults(), RunArgs::default())
+        Self::of(BenchArgs::defaults())
     }
 }
 
@@ -132,7 +130,7 @@ impl Args for Arguments {
         // The first that applies counts. A shortest sleep would send random arrivals in evenly spaced bunches.
         let wakes = [("arrivals", "poisson", "0s"), ("protocol", "http", "400us"), ("protocol", "grpc", "400us")];
 
-        RunArgs::augment_args(BenchArgs::augment_args(command))
+        BenchArgs::augment_args(command)
             .mut_arg("value_size", |size| size.default_value_if("workload", ArgPredicate::IsPresent, "1000"))
             .mut_arg("wake", |wake| wake.default_value_ifs(wakes))
             .mut_arg("workload", |name| name.value_parser(NameOrFile).value_name("NAME|FILE").help(WORKLOAD_HELP))
@@ -145,7 +143,7 @@ impl Args for Arguments {
 
 impl FromArgMatches for Arguments {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut all = Self::of(BenchArgs::from_arg_matches(matches)?, RunArgs::from_arg_matches(matches)?);
+        let mut all = Self::of(BenchArgs::from_arg_matches(matches)?);
         let given = matches.ids().filter(|id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine));
         all.given = given.map(ToString::to_string).collect();
         all.unset = Unset {
@@ -153,7 +151,7 @@ impl FromArgMatches for Arguments {
             clients: !all.given.contains("clients"),
             connections: !all.given.contains("connections"),
         };
-        if all.run.workload == Some(Mix::File) {
+        if all.workload == Some(Mix::File) {
             all.file = matches.get_raw("workload").and_then(|mut values| values.next()).map(PathBuf::from);
         }
         Ok(all)

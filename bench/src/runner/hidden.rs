@@ -2,9 +2,9 @@
 //!
 //! `bench turns` runs any program, so this knows the forms of `redis-benchmark`, `etcdctl`, `env` and `sh -c` too.
 
-use ringraft_net::internal::shell_word;
+use ringraft_net::excerpt::shell_word;
 
-use super::rival_address::{split_userinfo, urls};
+use crate::flags::rival_address::{split_userinfo, urls};
 
 const HIDDEN: &str = "***";
 /// The flags whose value is an address, which may have a password even without a scheme.

@@ -30,11 +30,11 @@
 //! - Shared keys are never deleted.
 
 use rand::Rng;
+use ringraft_load::workload::KEYS_MAX;
 
 use super::command_line::Arguments;
-use super::run_arguments::{KeyRange, OWN_KEYS_MAX};
-use crate::load::arguments::{Protocol, TargetName};
-use crate::load::workload::KEYS_MAX;
+use crate::flags::checks::OWN_KEYS_MAX;
+use crate::flags::{KeyRange, Protocol, TargetName};
 
 /// The key numbers from its home on that each of the first 64 seeds has for itself.
 const ROOM: u64 = OWN_KEYS_MAX;
@@ -53,17 +53,17 @@ impl Arguments {
     #[must_use]
     pub fn deletes_its_keys(&self) -> bool {
         let can_delete = self.target == TargetName::Ringraft && self.protocol == Protocol::Native;
-        can_delete && !self.keep_keys && self.run.key_range != Some(KeyRange::Shared)
+        can_delete && !self.keep_keys && self.key_range != Some(KeyRange::Shared)
     }
 
     /// Sets the first key of a load on a running system. Call it after [`prepare`](Self::prepare).
     pub fn place_keys(&mut self, random: &mut impl Rng) {
-        let is_one_of_several = self.run.start_at.is_some();
-        let usual = if is_one_of_several && self.run.needs_own_keys(self) { KeyRange::Own } else { KeyRange::Shared };
+        let is_one_of_several = self.start_at.is_some();
+        let usual = if is_one_of_several && self.needs_own_keys() { KeyRange::Own } else { KeyRange::Shared };
 
         self.bench.first_key = if self.deletes_its_keys() {
             self.random_first_key(random)
-        } else if self.run.key_range.unwrap_or(usual) == KeyRange::Own {
+        } else if self.key_range.unwrap_or(usual) == KeyRange::Own {
             home(self.seed)
         } else {
             0
@@ -76,13 +76,13 @@ impl Arguments {
         // Generators that start together with different seeds need no luck. The numbers at the home itself are left
         // out, because a run with `--keep-keys` may have left its keys there. Shared keys may be any number, so the
         // seed whose home they use moves to the last room, which is behind all others.
-        let has_home = self.run.start_at.is_some() && self.given.contains("seed") && 2 * self.keys <= ROOM;
+        let has_home = self.start_at.is_some() && self.given.contains("seed") && 2 * self.keys <= ROOM;
         let room = if home(self.seed) == 0 { KEYS_MAX - ROOM } else { home(self.seed) };
         let free = if has_home { room + self.keys..room + ROOM } else { 0..KEYS_MAX };
 
         // Inserts need space behind the keys.
         let spare = free.end - free.start - self.keys;
-        let offset_max = if self.run.inserts() { spare / 2 } else { spare };
+        let offset_max = if self.inserts() { spare / 2 } else { spare };
         free.start + random.random_range(0..=offset_max)
     }
 }

@@ -3,9 +3,7 @@
 pub(crate) mod command_line;
 pub(crate) mod hidden;
 mod key_range;
-mod rival_address;
-pub(crate) mod rival_flags;
+mod observer;
 pub(crate) mod rounds;
-pub mod run;
-pub mod run_arguments;
+pub(crate) mod run;
 pub(crate) mod sizing;

@@ -28,46 +28,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError, mpsc};
+use std::sync::mpsc;
 use std::thread;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringraft_checker::linearizability::stream::KeyCall;
 use ringraft_client::listed;
+use ringraft_load::clock::{Clock, MonotonicClock};
+use ringraft_load::collector::{Collected, Collector, NodeUse};
+use ringraft_load::driver::journal::{Journal, ToCollector};
+use ringraft_load::driver::{LoadSpec, Measurement, Pacing};
+use ringraft_load::figures::rounded;
+use ringraft_load::nodes::{EVENTS_MAX, RunEvents, WatchNodes};
+use ringraft_load::progress;
+use ringraft_load::samples::SAMPLES_MAX;
+use ringraft_load::share::Share;
+use ringraft_load::steps::{self, Tracer};
+use ringraft_load::targets::access::Access;
+use ringraft_load::targets::connect::{ConnectOptions, TargetKind, connect};
+use ringraft_load::targets::{TargetError, TargetFacts};
+use ringraft_load::team::{GeneratorReport, TeamLoad, Worker, on_threads};
+use ringraft_load::timeline::{INTERVALS_MAX, Timeline, placed_stalls};
+use ringraft_load::verification::{Verification, Verifier};
+use ringraft_load::workload::{Workload, WorkloadOptions};
 
 use super::command_line::Arguments;
-use super::rival_flags::Rival;
+use super::observer::RunObserver;
 use super::sizing;
-use crate::clock::{Clock, MonotonicClock};
 use crate::duration::SECONDS_MAX;
-use crate::figures::rounded;
-use crate::load::arguments::{BenchArgs, Protocol, TargetName};
-use crate::load::collector::{Collected, Collector, NodeUse};
-use crate::load::driver::journal::{Journal, ToCollector};
-use crate::load::driver::{LoadSpec, Measurement, Pacing};
-use crate::load::progress::{self, RunObserver};
-use crate::load::samples::SAMPLES_MAX;
-use crate::load::share::Share;
-use crate::load::team::{CommonWindow, TeamLoad, Worker, on_threads};
-use crate::load::timeline::{INTERVALS_MAX, Timeline, placed_stalls};
-use crate::load::verification::Verifier;
-use crate::load::workload::{Workload, WorkloadOptions};
+use crate::flags::rivals::Rival;
+use crate::flags::{BenchArgs, Protocol, TargetName};
 use crate::reporting::ended::Recording;
 use crate::reporting::error::BenchError;
 use crate::reporting::report::{self, Deployment, MeasuredRound, NodeReport, SystemReport};
-use crate::targets::access::Access;
-use crate::targets::etcd::{EtcdApi, EtcdTarget};
-use crate::targets::redis::RedisTarget;
-use crate::targets::ringraft::RingraftTarget;
-use crate::targets::ringraft_grpc::{RingraftApi, RingraftGrpcTarget};
-use crate::targets::ringraft_http::RingraftHttpTarget;
-use crate::targets::{LoadTarget, TargetError, TargetFacts};
 use crate::watch::cluster::{Cluster, Layout};
 use crate::watch::machine::{self, BareReport, CountFlushes};
-use crate::watch::nodes::{EVENTS_MAX, WatchNodes};
 use crate::watch::scratch::Scratch;
 use crate::watch::steal::StealThreads;
-use crate::watch::steps::{self, Tracer};
 use crate::watch::system::{Sampler, listening_processes};
 
 /// The capacity of the collector's queue, in addition to two messages for each load thread.
@@ -123,6 +120,9 @@ pub(super) struct SystemRounds<'a> {
     // What the report is made of.
     pub(super) rounds: Vec<MeasuredRound>,
     pub(super) recording: Recording,
+    generator: GeneratorReport,
+    events: RunEvents,
+    verification: Option<Verification>,
     /// The time over which the operations of all windows became due.
     due_span_ns: u64,
     /// What the system said about itself in the latest round.
@@ -181,7 +181,10 @@ impl<'a> SystemRounds<'a> {
             writes: 0,
             failed_writes: Vec::new(),
             rounds: Vec::new(),
-            recording: new_recording(args),
+            recording: Recording::default(),
+            generator: GeneratorReport { processes: 1, threads: args.threads, ..GeneratorReport::default() },
+            events: RunEvents::default(),
+            verification: None,
             due_span_ns: 0,
             facts: TargetFacts::default(),
             used: BTreeMap::new(),
@@ -209,7 +212,7 @@ impl<'a> SystemRounds<'a> {
         }
 
         // An interrupted preload has left keys with unknown values, which the checker would take for violations.
-        if self.args.run.verify && stop.load(Ordering::Relaxed) {
+        if self.args.verify && stop.load(Ordering::Relaxed) {
             return Ok(());
         }
 
@@ -268,14 +271,14 @@ impl<'a> SystemRounds<'a> {
     /// Connects the load threads of a round. A [`Worker`] is what one of them owns.
     pub(super) fn connect(&self, round: u32, clock: MonotonicClock) -> Result<Vec<Worker>, BenchError> {
         let args = self.args;
-        let threads = u64::from(args.run.threads);
+        let threads = u64::from(args.threads);
         let shares = (0..threads).map(|number| Share { number, threads });
 
         let workers = on_threads(shares, |share| {
             // Each round and each thread gets a seed of its own.
             let seed = args.seed.wrapping_add(u64::from(round) << 32 | share.number << 48);
-            let options = WorkloadOptions { seed, ..args.workload() };
-            let variety = args.run.variety(args, share, self.first_new_key, self.writes);
+            let options = WorkloadOptions { seed, ..args.workload_options() };
+            let variety = args.variety(share, self.first_new_key, self.writes);
             let workload = Workload::varied(options, variety);
 
             // Threads with fewer connections than there are nodes must not all begin at the first one.
@@ -283,8 +286,16 @@ impl<'a> SystemRounds<'a> {
             let mut endpoints = self.endpoints.clone();
             endpoints.rotate_left(first_connection % self.endpoints.len());
 
-            let connections = share.of(args.connections.into()).max(1) as usize;
-            let target = connect_target(self.name, args, &endpoints, &self.access, connections, clock)?;
+            let options = ConnectOptions {
+                endpoints: &endpoints,
+                access: &self.access,
+                tls: &args.tls,
+                connections: share.of(args.connections.into()).max(1) as usize,
+                consistency: args.read_consistency,
+                timeout: args.timeout,
+                clock,
+            };
+            let target = connect(target_kind(self.name, args, endpoints.len()), &options)?;
             Ok(Worker { share, target, workload, spread: self.spread() })
         });
         workers.map_err(|source| self.failed(source))
@@ -302,21 +313,21 @@ impl<'a> SystemRounds<'a> {
         let is_first_round = self.rounds.is_empty();
 
         // Preload again in later rounds if deletes have removed keys, or if the checker expects the preloaded values.
-        let needs_fresh_keys = self.args.deletes || self.args.run.verify;
+        let needs_fresh_keys = self.args.deletes || self.args.verify;
         self.args.preloads() && (is_first_round || needs_fresh_keys)
     }
 
     /// Writes every key once. A single write that fails ends the run.
     fn preload(&self, workers: &mut [Worker], clock: &MonotonicClock, stop: &AtomicBool) -> Result<(), BenchError> {
         // The size of the values limits the writes in flight, so the largest size must count.
-        let value_size = self.recording.findings.value_bytes_max as u32;
+        let value_size = self.args.value_bytes_max() as u32;
         let load = self.key_pass_load(&BenchArgs { value_size, ..self.args.bench.clone() });
 
         let system = self.name.name();
         let is_shown = self.shows_progress();
         let parts = on_threads(workers, |worker| {
             let mut observer = self.progress_observer("preload", is_shown, worker.share);
-            worker.driver(clock, load).preload(&mut observer, stop)
+            worker.preload(clock, load, &mut observer, stop)
         });
         let parts = parts.map_err(|source| self.failed(source))?;
 
@@ -341,7 +352,7 @@ impl<'a> SystemRounds<'a> {
         let mut start_ns = clock.now() + LEAD_NS;
 
         // `--start-at` gives several generators the same window. One that is late cuts its warm-up to reach it.
-        if let Some(start_at) = self.args.run.start_at {
+        if let Some(start_at) = self.args.start_at {
             match start_at.duration_since(SystemTime::now()) {
                 Ok(early) => start_ns += early.as_nanos() as u64,
                 Err(late) => {
@@ -356,7 +367,7 @@ impl<'a> SystemRounds<'a> {
 
         // Each round has other arrivals, but all systems get the same.
         let arrivals_seed = self.args.seed.wrapping_add((self.rounds.len() as u64) << 32);
-        TeamLoad { clock, load, arrivals: self.args.run.arrivals, arrivals_seed, start_ns, stop }
+        TeamLoad { clock, load, arrivals: self.args.arrivals, arrivals_seed, start_ns, stop }
     }
 
     // The load
@@ -402,21 +413,17 @@ impl<'a> SystemRounds<'a> {
             let watching = if are_servers_local {
                 let scratch = self.disk.map(|(scratch, _)| scratch);
                 let flushes = self.asking.flushes;
-                Some(scope.spawn(move || machine::watch_beside(&self.sampler, clock, scratch, flushes, &edges)))
+                Some(scope.spawn(move || machine::watch(&self.sampler, clock, scratch, flushes, &edges)))
             } else {
                 None
             };
 
             // A *journal* is a load thread's sender to the collector.
-            let new_journal = |thread| Journal::new(sender.clone(), thread, self.args.run.verify);
+            let new_journal = |thread| Journal::new(sender.clone(), thread, self.args.verify);
             let mut journals: Vec<Journal> = (0..workers.len()).map(new_journal).collect();
-            let common = Mutex::new(CommonWindow { observer, collector: sender, running: workers.len(), completed: 0 });
-            let (outcome, busiest) = team.run(workers, &mut journals, &common)?;
+            let (outcome, busiest) = team.run(workers, &mut journals, &mut observer, sender)?;
 
             // The read-back is not measured, so the watcher and the poller are told to end before it.
-            let CommonWindow { observer, collector: sender, .. } =
-                common.into_inner().unwrap_or_else(PoisonError::into_inner);
-            drop(sender);
             drop(observer.edge);
             drop(end_polling);
 
@@ -434,7 +441,7 @@ impl<'a> SystemRounds<'a> {
             let watched = watched.map(|seen| seen.within(outcome.window_start_ns, outcome.window_ns));
 
             let RunObserver { before, after, .. } = observer;
-            Ok((MeasuredRound { outcome, before, after, watched, traced: Vec::new() }, collected))
+            Ok((MeasuredRound { outcome, before, after, watched }, collected))
         })
     }
 
@@ -450,9 +457,10 @@ impl<'a> SystemRounds<'a> {
         // The tracer splits the latency of writes into steps, by timestamps that come with the nodes' news.
         let tracer = self.asking.news.map(|_| Tracer::new(steps::clock_began_ns(team.clock)));
 
-        let threads = args.run.threads as usize;
-        let new_verifier = || Verifier::new(args.workload(), threads, window_start_ns, self.failed_writes.clone());
-        let verifier = args.run.verify.then(new_verifier);
+        let threads = args.threads as usize;
+        let new_verifier =
+            || Verifier::new(args.workload_options(), threads, window_start_ns, self.failed_writes.clone());
+        let verifier = args.verify.then(new_verifier);
 
         // A load that its caller ends has the longest possible duration.
         let is_ended_by_caller = args.duration.as_secs_f64() >= SECONDS_MAX;
@@ -477,7 +485,7 @@ impl<'a> SystemRounds<'a> {
         journals: Vec<Journal>,
         clock: &MonotonicClock,
     ) -> Result<u64, TargetError> {
-        if !self.args.run.verify {
+        if !self.args.verify {
             return Ok(0);
         }
 
@@ -485,11 +493,7 @@ impl<'a> SystemRounds<'a> {
         let is_shown = self.shows_progress();
         let unread_by_thread = on_threads(workers.iter_mut().zip(journals), |(worker, mut journal)| {
             let mut observer = self.progress_observer("read back", is_shown, worker.share);
-            let keys = worker.workload.written_keys().count() as u64;
-
-            // The result has the type of a preload's, so `written` counts the keys that were read.
-            let result = worker.driver(clock, load).read_back(&mut observer, &mut journal);
-            result.map(|read| keys - read.written)
+            worker.read_back(clock, load, &mut observer, &mut journal)
         });
 
         // Clear the line of progress first, so that an error begins on a clean line too.
@@ -533,12 +537,12 @@ impl<'a> SystemRounds<'a> {
         self.due_span_ns +=
             if is_ended_by_count { collected.last_due_ns.saturating_sub(window_start_ns) } else { window_ns };
 
-        let Recording { total, findings, windows, steps, ledgers } = &mut self.recording;
+        let Recording { total, windows, steps, ledgers } = &mut self.recording;
         total.merge(&round.outcome.recorder);
         steps.merge(&collected.steps);
-        findings.generator.take_busier(&collected.busiest);
+        self.generator.take_busier(&collected.busiest);
         if let Some(verification) = &collected.verification {
-            findings.verification.get_or_insert_default().merge(verification);
+            self.verification.get_or_insert_default().merge(verification);
         }
 
         // The report has one time axis, on which each window follows the previous one without a gap.
@@ -549,7 +553,7 @@ impl<'a> SystemRounds<'a> {
                 collected.ledger.add_delay(&delay);
             }
         }
-        findings.events.add(collected.events, earlier_windows_s);
+        self.events.add(collected.events, earlier_windows_s);
         collected.ledger.placed_at_s = earlier_windows_s;
         ledgers.push(collected.ledger);
 
@@ -558,7 +562,7 @@ impl<'a> SystemRounds<'a> {
         windows.push(collected.timeline);
 
         // Events near a stall are the last to be dropped, so the list is cut only when this window's stalls are known.
-        findings.events.keep(EVENTS_MAX, &placed_stalls(windows).spans());
+        self.events.keep(EVENTS_MAX, &placed_stalls(windows).spans());
 
         self.caveats.extend(collected.caveats);
         for (node, more) in collected.used {
@@ -571,16 +575,19 @@ impl<'a> SystemRounds<'a> {
 
     // The report
 
-    /// The figures of all rounds. Completes the findings too.
-    pub(super) fn report(&mut self) -> SystemReport {
+    /// The figures of all rounds.
+    pub(super) fn report(&self) -> SystemReport {
         let deployment = Deployment { servers: self.sampler.servers(), before_load: self.disk.map(|(_, bare)| *bare) };
         let total = &self.recording.total;
         let mut report = report::of_system(self.name, self.args, self.facts.clone(), deployment, &self.rounds, total);
         report.steps = self.recording.steps.report();
+        report.generator = self.generator.clone();
+        report.events = self.events.clone();
+        report.verification = self.verification.clone();
 
         if self.args.has_random_arrivals() {
             let due: u64 = self.rounds.iter().map(|round| round.outcome.offered).sum();
-            self.recording.findings.drawn_ops_s = Some(rounded(due as f64 * 1e9 / self.due_span_ns.max(1) as f64));
+            report.drawn_ops_s = Some(rounded(due as f64 * 1e9 / self.due_span_ns.max(1) as f64));
         }
 
         // The costs come before the warnings, one of which says which costs are still missing.
@@ -636,15 +643,15 @@ impl<'a> SystemRounds<'a> {
         report.warnings.extend(self.warnings.iter().cloned());
 
         // A generator cannot see whether another one was given its seed, and thus its keys.
-        let verification = self.recording.findings.verification.as_ref();
-        if self.args.run.start_at.is_some() && verification.is_some_and(|found| found.linearizable == Some(false)) {
+        let verification = self.verification.as_ref();
+        if self.args.start_at.is_some() && verification.is_some_and(|found| found.linearizable == Some(false)) {
             let doubt =
                 "the violation proves nothing if another generator had the same --seed; `bench merge` checks that";
             report.warnings.push(doubt.to_owned());
         }
 
         let caveats = self.caveats.iter().map(|(node, text)| (*node, text.as_str()));
-        report.warnings.extend(ringraft_net::internal::caveat_lines(caveats));
+        report.warnings.extend(ringraft_net::status_report::caveat_lines(caveats));
 
         if report.protocol == "http" && report.errors_by_kind.contains_key("not_leader") {
             let advice = "followers redirect writes, which counts as an error: set http_proxy on the nodes";
@@ -656,7 +663,7 @@ impl<'a> SystemRounds<'a> {
 /// The addresses or URLs of a system, and what it demands of a client. For ringraft, the addresses of the caller's
 /// cluster take precedence over the flag.
 fn way_to(name: TargetName, args: &Arguments, cluster: &Cluster) -> Result<(Vec<String>, Access), BenchError> {
-    match args.run.rivals.rival(name, args) {
+    match args.rival(name) {
         Ok(Some(Rival { endpoints, access })) => Ok((endpoints, access)),
         Ok(None) if cluster.endpoints.is_empty() => Ok((listed(&args.endpoints), Access::default())),
         Ok(None) => Ok((listed(&cluster.endpoints), Access::default())),
@@ -667,27 +674,10 @@ fn way_to(name: TargetName, args: &Arguments, cluster: &Cluster) -> Result<(Vec<
     }
 }
 
-/// A recording without rounds, whose findings describe the load that the arguments ask for.
-fn new_recording(args: &Arguments) -> Recording {
-    let mut recording = Recording::default();
-
-    let findings = &mut recording.findings;
-    findings.workload = args.run.workload;
-    findings.mix = args.run.blend().map(|blend| blend.description());
-    findings.asked_ops_s = (!args.closed).then_some(args.rate);
-    findings.arrivals = (!args.closed).then_some(args.run.arrivals);
-    findings.value_bytes_max = args.run.value_size_max.unwrap_or(args.value_size) as usize;
-    findings.first_key = Some(args.first_key);
-    findings.generator.processes = 1;
-    findings.generator.threads = args.run.threads;
-
-    recording
-}
-
 /// The connections of all load threads together, unless they use a pool. Each thread has at least one, even if
 /// `--connections` is lower.
 fn total_connections(args: &Arguments) -> u64 {
-    args.connections.max(args.run.threads).into()
+    args.connections.max(args.threads).into()
 }
 
 /// Adds a node's usage in one round to its sums. A figure that is missing in any round stays missing.
@@ -716,71 +706,35 @@ fn addresses(endpoints: &[String]) -> Vec<SocketAddr> {
     let mut resolved = Vec::new();
     for endpoint in endpoints {
         let without_scheme = endpoint.rsplit_once("://").map_or(endpoint.as_str(), |(_, rest)| rest);
-        if let Ok(address) = crate::targets::socket::resolve(without_scheme.trim_end_matches('/')) {
+        if let Ok(address) = ringraft_load::targets::socket::resolve(without_scheme.trim_end_matches('/')) {
             resolved.push(address);
         }
     }
     resolved
 }
 
-/// Connects one load thread to a system. A rival has one protocol; for ringraft, `--protocol` chooses it.
-fn connect_target(
-    name: TargetName,
-    args: &Arguments,
-    endpoints: &[String],
-    access: &Access,
-    connections: usize,
-    clock: MonotonicClock,
-) -> Result<Box<dyn LoadTarget + Send>, TargetError> {
-    let consistency = args.read_consistency;
-    let timeout = args.timeout;
-
-    Ok(match (name, args.protocol) {
-        (TargetName::Etcd, _) => {
-            Box::new(EtcdTarget::connect_with(EtcdApi, endpoints, access, connections, timeout, clock)?)
-        }
-        (TargetName::Redis | TargetName::Valkey, _) => {
-            let mut target =
-                RedisTarget::connect_with(&endpoints[0], access, connections, clock)?.with_timeout(timeout);
-            if let Some(replicas) = args.run.wait_replicas {
-                target.wait_for_replicas(replicas)?;
-            }
-            Box::new(target)
-        }
-
-        (TargetName::Ringraft, Protocol::Native) => {
-            Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, &args.tls, clock)?)
-        }
-        (TargetName::Ringraft, Protocol::Http) if args.unset.connections => {
-            Box::new(connect_http_pool(args, endpoints, clock)?)
-        }
-        (TargetName::Ringraft, Protocol::Http) => {
-            Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?)
-        }
-        (TargetName::Ringraft, Protocol::Grpc) => {
-            Box::new(RingraftGrpcTarget::connect(RingraftApi { consistency }, endpoints, connections, timeout, clock)?)
-        }
-        (TargetName::Ringraft, Protocol::Redis) => {
-            Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?.with_timeout(timeout))
-        }
-    })
+/// A rival has one protocol; for ringraft, `--protocol` chooses it. `endpoints` is the number of the system's addresses.
+fn target_kind(name: TargetName, args: &Arguments, endpoints: usize) -> TargetKind {
+    match (name, args.protocol) {
+        (TargetName::Etcd, _) => TargetKind::Etcd,
+        (TargetName::Redis | TargetName::Valkey, _) => TargetKind::Redis { wait_replicas: args.wait_replicas },
+        (TargetName::Ringraft, Protocol::Native) => TargetKind::RingraftNative,
+        (TargetName::Ringraft, Protocol::Http) if args.unset.connections => http_pool(args, endpoints),
+        (TargetName::Ringraft, Protocol::Http) => TargetKind::RingraftHttp,
+        (TargetName::Ringraft, Protocol::Grpc) => TargetKind::RingraftGrpc,
+        (TargetName::Ringraft, Protocol::Redis) => TargetKind::RingraftRedis,
+    }
 }
 
-/// Opens one thread's pool of HTTP connections, which grows on demand up to the thread's share of [`POOL_MAX`].
-fn connect_http_pool(
-    args: &Arguments,
-    endpoints: &[String],
-    clock: MonotonicClock,
-) -> Result<impl LoadTarget + Send + use<>, TargetError> {
-    let threads = args.run.threads as usize;
+/// One thread's pool of HTTP connections, which grows on demand up to the thread's share of [`POOL_MAX`].
+fn http_pool(args: &Arguments, endpoints: usize) -> TargetKind {
+    let threads = args.threads as usize;
 
     // A closed loop has one request in flight for each client. An open loop keeps sending during a stall.
     let expected_in_flight = if args.closed { args.clients.into() } else { args.rate.saturating_mul(POOL_MS) / 1_000 };
     let of_all_threads = POOL_MAX.min(expected_in_flight as usize);
-    let initial_connections = (of_all_threads / threads).max(endpoints.len());
 
-    let target = RingraftHttpTarget::connect(endpoints, initial_connections, args.read_consistency, clock)?;
-    Ok(target.into_pool(POOL_MAX / threads).with_timeout(args.timeout))
+    TargetKind::RingraftHttpPool { initial: (of_all_threads / threads).max(endpoints), max: POOL_MAX / threads }
 }
 
 #[cfg(test)]

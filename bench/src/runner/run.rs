@@ -7,20 +7,20 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use ringraft_load::clock::MonotonicClock;
+use ringraft_load::nodes::WatchNodes;
+
 use super::command_line::Arguments;
 use super::hidden::hidden_words;
 use super::rounds::{Asking, SystemRounds};
 use super::sizing;
-use crate::clock::MonotonicClock;
-pub use crate::compat::{ClusterUnderLoad, Sampled, run, run_sampled, run_until, run_with};
-use crate::load::arguments::{BenchArgs, TargetName};
-use crate::load::turns::in_turns;
-pub use crate::reporting::ended::{Ended, prepare_output};
-pub use crate::reporting::error::BenchError;
+use crate::flags::{BenchArgs, TargetName};
+use crate::reporting::ended::Ended;
+use crate::reporting::error::BenchError;
 use crate::reporting::report::{self, BenchReport, RunFacts, SystemReport};
+use crate::turns::in_turns;
 use crate::watch::cluster::{Cluster, Layout, flushes_by_node, watch};
 use crate::watch::machine::{self, BareReport, CountFlushes};
-use crate::watch::nodes::WatchNodes;
 use crate::watch::scratch::Scratch;
 use crate::watch::{host, steal};
 
@@ -39,38 +39,28 @@ pub fn check_rights(args: &BenchArgs) -> Result<(), BenchError> {
 }
 
 /// Runs the load that the arguments describe, timed by `clock`. Call [`Ended::write`] to write the output files.
-#[doc(hidden)]
 pub fn measure(
     arguments: &Arguments,
     cluster: &Cluster,
     clock: MonotonicClock,
     signals: RunSignals<'_>,
 ) -> Result<Ended, BenchError> {
-    let (watched, tls) = (&cluster.watched, &arguments.tls);
-    let news: &WatchNodes<'_> = &|clock, stop, report_news| watch(watched, tls, clock, stop, report_news);
-    let flushes: &CountFlushes<'_> = &|| flushes_by_node(watched, tls);
-    let news = (!watched.is_empty()).then_some(news);
-    let flushes = (news.is_some() && !cluster.servers.is_empty()).then_some(flushes);
-    measure_asking(arguments, cluster, Asking { news, flushes }, clock, signals)
-}
-
-/// Like [`measure`], with any way to ask the nodes.
-pub(crate) fn measure_asking(
-    arguments: &Arguments,
-    cluster: &Cluster,
-    asking: Asking<'_>,
-    clock: MonotonicClock,
-    signals: RunSignals<'_>,
-) -> Result<Ended, BenchError> {
     let mut arguments = arguments.clone();
-    arguments.bench = arguments.run.applied_to(&arguments.bench);
+    arguments.bench = arguments.with_implied();
     let args = &arguments;
-    args.validate()?;
+    args.check_runnable()?;
     check_rights(args)?;
     // A sleep of 100 us must not become 150: the default slack is 50 us. A refusal costs only precision.
     let _ = rustix::thread::set_current_timer_slack(std::num::NonZeroU64::new(1_000));
     let started_unix_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs());
     let disk = cluster.dir.as_deref().map(measure_disk).transpose().map_err(BenchError::Disk)?;
+
+    let (watched, tls) = (&cluster.watched, &args.tls);
+    let news: &WatchNodes<'_> = &|clock, stop, report_news| watch(watched, tls, clock, stop, report_news);
+    let flushes: &CountFlushes<'_> = &|| flushes_by_node(watched, tls);
+    let news = (!watched.is_empty()).then_some(news);
+    let flushes = (news.is_some() && !cluster.servers.is_empty()).then_some(flushes);
+    let asking = Asking { news, flushes };
 
     // The load is sized once, so that all rounds have the same.
     let layout = Layout::ask(&cluster.watched, &args.tls);
@@ -96,26 +86,32 @@ pub(crate) fn measure_asking(
         }
     })?;
     let interrupted = signals.stop.load(Ordering::Relaxed);
-    // After inserts the caller needs the result, to know which keys to delete.
-    let is_untouched =
-        |system: &SystemRounds<'_>| system.recording.total.operations() == 0 && system.first_new_key == args.keys;
-    // A caller that keeps samples may stop the load right after it begins, and still needs a report.
-    let is_wanted = args.keeps_samples && !systems[0].rounds.is_empty();
-    if interrupted && !is_wanted && systems.iter().all(is_untouched) {
+    if interrupted && !has_something_to_report(args, &systems) {
         return Err(BenchError::Interrupted);
     }
-    let report = assemble(args, &mut systems, started_unix_s, interrupted);
+
+    let report = assemble(args, &systems, started_unix_s, interrupted);
     let last = systems[0].rounds.pop().map(|round| (round.outcome.samples, round.outcome.window_start_ns));
     let (samples, window_start_ns) = last.unwrap_or_default();
     Ok(Ended {
         report,
         samples,
         window_start_ns,
-        conditions: args.run.fail_if.clone(),
+        conditions: args.fail_if.clone(),
         keys_written: systems[0].first_new_key,
-        devices: systems[0].sampler.devices().clone(),
         recordings: systems.into_iter().map(|system| system.recording).collect(),
     })
+}
+
+/// Whether a run that was stopped early still gets a report.
+fn has_something_to_report(args: &Arguments, systems: &[SystemRounds<'_>]) -> bool {
+    // After inserts the caller needs the result, to know which keys to delete.
+    let is_touched =
+        |system: &SystemRounds<'_>| system.recording.total.operations() > 0 || system.first_new_key != args.keys;
+
+    // A caller that keeps samples may stop the load right after it begins, and still needs a report.
+    let is_wanted = args.keeps_samples && !systems[0].rounds.is_empty();
+    is_wanted || systems.iter().any(is_touched)
 }
 
 /// The systems of a run with their arguments. Without a `layout`, the flags keep their defaults.
@@ -135,8 +131,8 @@ fn measure_disk(dir: &Path) -> std::io::Result<(Scratch, BareReport)> {
     Ok((scratch, bare))
 }
 
-fn assemble(args: &Arguments, systems: &mut [SystemRounds<'_>], started_unix_s: u64, interrupted: bool) -> BenchReport {
-    let mut reports: Vec<SystemReport> = systems.iter_mut().map(SystemRounds::report).collect();
+fn assemble(args: &Arguments, systems: &[SystemRounds<'_>], started_unix_s: u64, interrupted: bool) -> BenchReport {
+    let mut reports: Vec<SystemReport> = systems.iter().map(SystemRounds::report).collect();
     let rivals = reports.split_off(1);
     let mut system = reports.remove(0);
     system.warnings.extend(args.warnings.iter().cloned());

@@ -22,11 +22,12 @@
 //! - With one shard nothing changes. Neither does an open loop at the default rate or below.
 //! - All systems of a run get the same threads and clients.
 
+use ringraft_load::share::THREADS_MAX;
+use ringraft_load::targets::ringraft::IN_FLIGHT_MAX;
+use ringraft_load::workload::LoadKind;
+
 use super::command_line::Arguments;
-use crate::load::arguments::{Protocol, TargetName};
-use crate::load::share::THREADS_MAX;
-use crate::load::workload::LoadKind;
-use crate::targets::ringraft::IN_FLIGHT_MAX;
+use crate::flags::{Protocol, TargetName};
 use crate::watch::cluster::Layout;
 
 /// The generator takes at least one in so many cores, even if local shards could use them all.
@@ -53,7 +54,7 @@ pub(super) fn fitted(args: &Arguments, system: TargetName, layout: Layout, cores
 
     // Each choice depends on those before it.
     if args.unset.threads {
-        fitted.run.threads = threads(args, shards, layout.local_nodes, cores);
+        fitted.bench.threads = threads(args, shards, layout.local_nodes, cores);
     }
     if args.closed && may_add_clients(args) {
         fitted.bench.clients = clients(&fitted, shards);
@@ -80,7 +81,7 @@ fn loaded_shards(args: &Arguments, layout: Layout) -> u32 {
 
 /// Whether the generator sends small requests to each shard directly. A gateway takes those of all shards on one socket.
 fn batches_by_shard(args: &Arguments) -> bool {
-    let value_bytes = args.run.value_size_max.unwrap_or(args.value_size);
+    let value_bytes = args.value_size_max.unwrap_or(args.value_size);
     matches!(args.protocol, Protocol::Native | Protocol::Redis) && value_bytes <= BATCHED_VALUE_BYTES_MAX
 }
 
@@ -89,7 +90,7 @@ fn may_add_clients(args: &Arguments) -> bool {
     // A rival would get as many, only because of ringraft's shards, and might refuse them.
     let has_rivals = args.systems().len() > 1;
     // A scan asks every group, so such a load already grows with the shards.
-    let has_scans = args.run.has(LoadKind::Scan);
+    let has_scans = args.has(LoadKind::Scan);
 
     args.unset.clients && batches_by_shard(args) && !has_rivals && !has_scans
 }
@@ -119,7 +120,7 @@ fn threads(args: &Arguments, shards: u32, local_nodes: u32, cores: u32) -> u32 {
 
 /// The default clients for each shard, or more if the threads would otherwise have too few on a socket.
 fn clients(args: &Arguments, shards: u32) -> u32 {
-    let in_flight_per_shard = args.clients.max(REQUESTS_PER_SOCKET * args.run.threads);
+    let in_flight_per_shard = args.clients.max(REQUESTS_PER_SOCKET * args.threads);
     let in_flight = in_flight_per_shard.saturating_mul(shards).min(CLIENTS_MAX);
 
     // A pipeline already multiplies the requests in flight.
@@ -132,7 +133,7 @@ fn connections(args: &Arguments, shards: u32) -> u32 {
     let in_flight = if args.closed { args.clients * args.pipeline } else { args.outstanding };
     let needed = in_flight.div_ceil(IN_FLIGHT_MAX as u32).min(args.connections);
 
-    args.connections.div_ceil(shards).max(needed).max(args.run.threads)
+    args.connections.div_ceil(shards).max(needed).max(args.threads)
 }
 
 #[cfg(test)]
@@ -156,8 +157,8 @@ mod tests {
 
     /// Threads, clients and connections.
     fn sizes(args: &Arguments) -> [u32; 3] {
-        args.run.validate(args).unwrap();
-        [args.run.threads, args.clients, args.connections]
+        args.validate().unwrap();
+        [args.threads, args.clients, args.connections]
     }
 
     fn chosen(line: &str, layout: Layout, cores: u32) -> [u32; 3] {

@@ -19,17 +19,17 @@ use std::sync::mpsc::{self, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::clock::{Clock, MonotonicClock};
-use crate::watch::nodes::NodeNews;
-use crate::watch::system::ServerProcess;
-use ringraft_client::blocking::ShardConnection;
-use ringraft_net::internal::ShardReport;
-use ringraft_net::tls::Tls;
-use ringraft_net::wire::Topology;
-
 use news::News;
 use polling::{Received, ShardAddress, ShardPoller, TIMEOUT};
+use ringraft_client::blocking::ShardConnection;
+use ringraft_load::clock::{Clock, MonotonicClock};
+use ringraft_load::nodes::NodeNews;
+use ringraft_net::status_report::ShardReport;
+use ringraft_net::tls::Tls;
+use ringraft_net::wire::Topology;
 use slow_steps::SlowSteps;
+
+use crate::watch::system::ServerProcess;
 
 /// How often the queued answers are collected. Blocking on the queue would instead cost a wake-up for each answer.
 const ROUND: Duration = Duration::from_millis(100);

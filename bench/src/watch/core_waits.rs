@@ -9,11 +9,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::watch::system::ServerProcess;
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 
-/// The positions of the nice value and the scheduling policy in `stat`, counted from the field behind the name.
-const NICE_FIELD: usize = 16;
-const POLICY_FIELD: usize = 38;
+use crate::watch::system::ServerProcess;
 
 /// The waits of all threads at the previous look, in nanoseconds, by their directories in `/proc`.
 #[derive(Default)]
@@ -52,17 +51,13 @@ fn waited_ns(thread: &Path) -> Option<u64> {
 
 /// Whether a thread has a lower priority than the main thread of its process.
 fn yields_to(thread: &Path, process: &Path) -> bool {
-    let humility_of = |task: &Path| parse_humility(&fs::read_to_string(task.join("stat")).ok()?);
+    let humility_of = |task: &Path| Stat::from_file(task.join("stat")).ok().map(|stat| humility(&stat));
     humility_of(thread) > humility_of(process)
 }
 
 /// Whether a task is of the idle class, and its nice value. A greater pair is a lower priority.
-fn parse_humility(stat: &str) -> Option<(bool, i32)> {
-    // The name may contain anything, so fields count from the last parenthesis.
-    let fields: Vec<&str> = stat[stat.rfind(')')? + 1..].split_ascii_whitespace().collect();
-    let number = |position: usize| fields.get(position)?.parse::<i32>().ok();
-
-    Some((number(POLICY_FIELD)? == libc::SCHED_IDLE, number(NICE_FIELD)?))
+fn humility(stat: &Stat) -> (bool, i64) {
+    (stat.policy == Some(libc::SCHED_IDLE as u32), stat.nice)
 }
 
 #[cfg(test)]
@@ -88,12 +83,10 @@ mod tests {
 
     #[test]
     fn the_priority_is_read_behind_any_name() {
-        let stat = |policy| format!("7 (a) b) S{} 5{} {policy} 0", " 0".repeat(15), " 0".repeat(21));
-        assert_eq!([0, 5].map(|policy| parse_humility(&stat(policy))), [Some((false, 5)), Some((true, 5))]);
-
-        let whole = stat(0);
-        for cut in 0..whole.len() - 3 {
-            assert_eq!(parse_humility(&whole[..cut]), None);
-        }
+        let read = |policy| {
+            let line = format!("7 (a) b) S{} 5{} {policy} 0", " 0".repeat(15), " 0".repeat(21));
+            humility(&Stat::from_read(line.as_bytes()).unwrap())
+        };
+        assert_eq!([0, 5].map(read), [(false, 5), (true, 5)]);
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use procfs_core::process::MountInfo;
 use serde::{Deserialize, Serialize};
 
 use crate::watch::system::DeviceNumber;
@@ -96,20 +97,17 @@ fn disk(device: DeviceNumber) -> DiskFacts {
 
 /// File system and mount point of a device.
 fn mount(device: DeviceNumber) -> Option<(String, String)> {
-    let table = fs::read_to_string("/proc/self/mountinfo").ok()?;
-    let number = format!("{}:{}", device.major, device.minor);
-    table.lines().find_map(|line| parse_mount(line, &number))
+    let mountinfo = fs::read("/proc/self/mountinfo").ok()?;
+    find_mount(&mountinfo, &format!("{}:{}", device.major, device.minor))
 }
 
-/// `id parent M:m root mount_point options ... - filesystem source options`
-fn parse_mount(line: &str, number: &str) -> Option<(String, String)> {
-    let (left, right) = line.split_once(" - ")?;
-    let mut fields = left.split(' ').skip(2);
-    if fields.next()? != number {
-        return None;
-    }
-    let mount_point = fields.nth(1)?;
-    Some((right.split(' ').next()?.to_owned(), mount_point.to_owned()))
+fn find_mount(mountinfo: &[u8], device: &str) -> Option<(String, String)> {
+    // Each line is parsed by itself, so that an odd one does not hide the others.
+    let text = String::from_utf8_lossy(mountinfo);
+    let mount = text.lines().filter_map(|line| MountInfo::from_line(line).ok()).find(|mount| mount.majmin == device)?;
+
+    // The kernel escapes a space, and the parser leaves it so.
+    Some((mount.fs_type, mount.mount_point.to_string_lossy().replace("\\040", " ")))
 }
 
 fn text(path: &str) -> Option<String> {
@@ -122,10 +120,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_a_mount() {
-        let line = "22 1 254:0 / /data rw,relatime shared:1 - ext4 /dev/vda rw";
-        assert_eq!(parse_mount(line, "254:0"), Some(("ext4".to_owned(), "/data".to_owned())));
-        assert_eq!(parse_mount(line, "254:1"), None);
+    fn a_mount_is_found_behind_odd_ones() {
+        let mountinfo = b"no mount\n21 1 0:9 / /caf\xe9 rw - tmpfs tmpfs rw\n\
+            22 1 254:0 / /my\\040data rw,relatime shared:1 - ext4 /dev/vda rw\n";
+        assert_eq!(find_mount(mountinfo, "254:0"), Some(("ext4".to_owned(), "/my data".to_owned())));
+        assert_eq!(find_mount(mountinfo, "254:1"), None);
     }
 
     #[test]

@@ -12,21 +12,21 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use ringraft_load::clock::{Clock, MonotonicClock, waited_for_processor_us};
+use ringraft_load::figures::{rounded, time};
+use ringraft_load::ledger::{Delay, Suspect};
+use ringraft_load::nodes::{EventKind, RunEvent};
 use rustix::fs::OFlags;
 use serde::{Deserialize, Serialize};
 
-use crate::clock::{Clock, MonotonicClock};
-use crate::figures::{rounded, time};
 use crate::watch::core_waits::CoreWaits;
-use crate::watch::ledger::{Delay, Suspect};
-use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::scratch::Scratch;
-use crate::watch::system::{Sampler, processors, steal_by_processor_us, steal_us, waited_for_processor_us};
+use crate::watch::system::{Sampler, processors, steal_by_processor_us, steal_us};
 
 /// The sampling interval.
 const STEP: Duration = Duration::from_millis(100);
 /// A one-block flush that takes longer than this counts as a disk stall.
-pub const STALL_US: u64 = 10_000;
+pub(crate) const STALL_US: u64 = 10_000;
 /// A [`STEP`] counts as disturbed if at least this share of its CPU time was stolen.
 const FELT_PERCENT: f64 = 10.0;
 /// Steal of at least this percentage becomes an event of its own, separate from the lighter steal around it.
@@ -73,16 +73,14 @@ pub struct MachineReport {
     pub disk_flush_max_us: Option<u64>,
     /// Share of the time in which a new flush would have taken more than 10 ms.
     pub disk_stalled_percent: Option<f64>,
-    /// What explains the tail of the latency, in one sentence; none: there is nothing to explain.
-    pub verdict: Option<String>,
 }
 
 /// Flushes of the logs of all nodes so far, by node; a node that does not answer is absent.
-pub type CountFlushes<'a> = dyn Fn() -> BTreeMap<u64, u64> + Sync + 'a;
+pub(crate) type CountFlushes<'a> = dyn Fn() -> BTreeMap<u64, u64> + Sync + 'a;
 
 /// The machine samples of one round.
 #[derive(Clone, Debug, Default)]
-pub struct Watched {
+pub(crate) struct Watched {
     /// Readings of the steal counter, oldest first.
     pub(crate) steal: Vec<StealReading>,
     /// (timestamp in ns, flush duration in µs)
@@ -96,12 +94,12 @@ pub struct Watched {
 }
 
 /// Creates the probe file in `dir`.
-pub fn scratch(dir: &Path) -> std::io::Result<Scratch> {
+pub(crate) fn scratch(dir: &Path) -> std::io::Result<Scratch> {
     Scratch::create(dir, "beside", OFlags::DIRECT, BLOCKS)
 }
 
 /// Probes the idle machine for a second.
-pub fn bare(scratch: &Scratch) -> std::io::Result<BareReport> {
+pub(crate) fn bare(scratch: &Scratch) -> std::io::Result<BareReport> {
     let (start, stolen_us) = (Instant::now(), steal_us());
     let mut flushes = Vec::new();
     while start.elapsed() < BEFORE || flushes.is_empty() {
@@ -140,18 +138,8 @@ fn flush_us(scratch: &Scratch, number: u64) -> std::io::Result<u64> {
 }
 
 /// Samples the machine until `edges` is closed. A message on it marks the start or end of the window, and triggers a
-/// query of the nodes' flush counts.
-pub fn watch(
-    clock: &MonotonicClock,
-    scratch: Option<&Scratch>,
-    count: Option<&CountFlushes<'_>>,
-    edges: &Receiver<()>,
-) -> Watched {
-    watch_beside(&Sampler::new(&[]), clock, scratch, count, edges)
-}
-
-/// Like `watch`, but also measures the CPU time of programs other than these servers and the generator.
-pub(crate) fn watch_beside(
+/// query of the nodes' flush counts. Any CPU time that `servers` and the generator do not use is that of other programs.
+pub(crate) fn watch(
     servers: &Sampler,
     clock: &MonotonicClock,
     scratch: Option<&Scratch>,
@@ -227,7 +215,7 @@ impl Watched {
 
     /// Keeps only the samples within the window.
     #[must_use]
-    pub fn within(mut self, start_ns: u64, window_ns: u64) -> Self {
+    pub(crate) fn within(mut self, start_ns: u64, window_ns: u64) -> Self {
         let window = start_ns..start_ns.saturating_add(window_ns);
         self.steal.retain(|reading| window.contains(&reading.at_ns));
         self.flushes.retain(|(at_ns, _)| window.contains(at_ns));
@@ -305,9 +293,9 @@ impl Stretch {
     }
 }
 
-/// The figures of all rounds together, without a verdict.
+/// The figures of all rounds together.
 #[must_use]
-pub fn report(rounds: &[&Watched], before_load: Option<BareReport>) -> MachineReport {
+pub(crate) fn report(rounds: &[&Watched], before_load: Option<BareReport>) -> MachineReport {
     report_of(rounds, before_load, processors())
 }
 
@@ -331,7 +319,6 @@ fn report_of(rounds: &[&Watched], before_load: Option<BareReport>, processors: f
         disk_flush_p50_us: flushes.get(flushes.len() / 2).copied(),
         disk_flush_max_us: flushes.last().copied(),
         disk_stalled_percent: (all > 0).then(|| percent(stalled as f64, all as f64)),
-        verdict: None,
     }
 }
 
@@ -414,7 +401,7 @@ mod tests {
         let clock = MonotonicClock::start();
         let seen = std::thread::scope(|scope| {
             let (clock, scratch, count) = (&clock, &scratch, &count);
-            let watching = scope.spawn(move || watch(clock, Some(scratch), Some(count), &edges));
+            let watching = scope.spawn(move || watch(&Sampler::new(&[]), clock, Some(scratch), Some(count), &edges));
             edge.send(()).unwrap();
             std::thread::sleep(3 * STEP);
             edge.send(()).unwrap();

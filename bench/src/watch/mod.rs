@@ -1,13 +1,10 @@
-//! Watches the nodes and the machine during a run: what they used, what happened, and where a write spent its time.
+//! Watches the nodes and the machine during a run: what they used, and what happened.
 
 pub(crate) mod cluster;
 mod core_waits;
 pub mod host;
-pub(crate) mod ledger;
-pub mod machine;
-pub mod nodes;
+pub(crate) mod machine;
 mod real_time;
 pub mod scratch;
-pub mod steal;
-pub mod steps;
+pub(crate) mod steal;
 pub mod system;

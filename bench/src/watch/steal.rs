@@ -61,7 +61,7 @@ impl Iterator for Pieces {
 }
 
 /// Threads that take a share of each core until this is dropped.
-pub struct StealThreads {
+pub(crate) struct StealThreads {
     stop: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -71,7 +71,7 @@ impl StealThreads {
     ///
     /// # Errors
     /// When the system does not allow real-time threads.
-    pub fn start(percent: u8, seed: u64) -> io::Result<Self> {
+    pub(crate) fn start(percent: u8, seed: u64) -> io::Result<Self> {
         let allowed = sched_getaffinity(None)?;
         let mut steal_threads = Self { stop: Arc::new(AtomicBool::new(false)), threads: Vec::new() };
         let (ready, readies) = mpsc::channel();
@@ -109,7 +109,7 @@ impl Drop for StealThreads {
 ///
 /// # Errors
 /// When the system does not allow real-time threads.
-pub fn check() -> io::Result<()> {
+pub(crate) fn check() -> io::Result<()> {
     thread::spawn(real_time::enter).join().unwrap_or_else(|_| Err(io::Error::other("the thread panicked")))
 }
 

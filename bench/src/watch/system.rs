@@ -20,6 +20,9 @@ use std::os::linux::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
+
 /// A server process whose CPU, memory and writes are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ServerProcess {
@@ -49,7 +52,7 @@ impl DeviceNumber {
 
     /// The directory of the device in sysfs.
     #[must_use]
-    pub fn sysfs(self) -> String {
+    pub(crate) fn sysfs(self) -> String {
         format!("/sys/dev/block/{}:{}", self.major, self.minor)
     }
 }
@@ -114,13 +117,13 @@ impl Sampler {
 
     /// The devices.
     #[must_use]
-    pub fn devices(&self) -> &BTreeSet<DeviceNumber> {
+    pub(crate) fn devices(&self) -> &BTreeSet<DeviceNumber> {
         &self.devices
     }
 
     /// Whether the servers' files are on the disk of this directory.
     #[must_use]
-    pub fn is_on_disk_of(&self, dir: &Path) -> bool {
+    pub(crate) fn is_on_disk_of(&self, dir: &Path) -> bool {
         fs::metadata(dir).is_ok_and(|metadata| self.devices.contains(&DeviceNumber::of(metadata.st_dev())))
     }
 
@@ -128,7 +131,7 @@ impl Sampler {
     #[must_use]
     pub fn sample(&self, completed: u64) -> ResourceSample {
         let machine = machine_ticks();
-        let cpu = |server: &ServerProcess| Some(parse_cpu_ticks(&read(server.pid, "stat")?)? * self.tick_us);
+        let cpu = |server: &ServerProcess| Some(cpu_ticks(server.pid)? * self.tick_us);
         let node_cpu_us: Vec<Option<u64>> = self.servers.iter().map(cpu).collect();
         let server = |read: &dyn Fn(u32) -> Option<u64>| -> Option<u64> {
             if self.servers.is_empty() {
@@ -154,7 +157,7 @@ impl Sampler {
     /// other programs used, which excludes the servers, the generator and steal.
     pub(crate) fn busy_and_foreign_us(&self) -> Option<[f64; 2]> {
         let (busy, stolen) = machine_ticks().filter(|_| !self.servers.is_empty())?;
-        let servers: u64 = self.servers.iter().map(|it| parse_cpu_ticks(&read(it.pid, "stat")?)).sum::<Option<_>>()?;
+        let servers: u64 = self.servers.iter().map(|it| cpu_ticks(it.pid)).sum::<Option<_>>()?;
         let us = |ticks: u64| (ticks * self.tick_us) as f64;
         Some([us(busy + stolen), us(busy) - us(servers) - generator_cpu_us() as f64])
     }
@@ -186,7 +189,7 @@ fn machine_ticks() -> Option<(u64, u64)> {
 
 /// Time that the hypervisor gave to others since the machine started, of all processors, µs.
 #[must_use]
-pub fn steal_us() -> Option<u64> {
+pub(crate) fn steal_us() -> Option<u64> {
     machine_ticks().map(|(_, steal)| steal * tick_us())
 }
 
@@ -203,13 +206,6 @@ pub(crate) fn processors() -> f64 {
     *COUNT as f64
 }
 
-/// How long the calling thread has waited for a processor since it began, µs: the second number of its `schedstat`.
-#[must_use]
-pub fn waited_for_processor_us() -> u64 {
-    let text = fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    text.split_ascii_whitespace().nth(1).and_then(|waited_ns| waited_ns.parse::<u64>().ok()).unwrap_or(0) / 1_000
-}
-
 fn read(pid: u32, file: &str) -> Option<String> {
     fs::read_to_string(format!("/proc/{pid}/{file}")).ok()
 }
@@ -220,12 +216,9 @@ fn generator_cpu_us() -> u64 {
     time.tv_sec as u64 * 1_000_000 + time.tv_nsec as u64 / 1_000
 }
 
-/// User and system time of a process; its name may contain anything, so fields count from the last parenthesis.
-fn parse_cpu_ticks(stat: &str) -> Option<u64> {
-    let mut fields = stat[stat.rfind(')')? + 1..].split_ascii_whitespace().skip(11);
-    let user: u64 = fields.next()?.parse().ok()?;
-    let system: u64 = fields.next()?.parse().ok()?;
-    Some(user + system)
+/// User and system time of a process.
+fn cpu_ticks(pid: u32) -> Option<u64> {
+    Stat::from_file(format!("/proc/{pid}/stat")).ok().map(|stat| stat.utime + stat.stime)
 }
 
 fn field(text: &str, name: &str) -> Option<u64> {
@@ -264,7 +257,7 @@ fn devices_of(pid: u32) -> BTreeSet<DeviceNumber> {
 
 /// The local processes that listen at these addresses, in order of the addresses, each once.
 #[must_use]
-pub fn listening_processes(addresses: &[SocketAddr]) -> Vec<ServerProcess> {
+pub(crate) fn listening_processes(addresses: &[SocketAddr]) -> Vec<ServerProcess> {
     let inodes = listening_inodes();
     let owners = socket_owners();
     let mut found: Vec<ServerProcess> = Vec::new();
@@ -329,8 +322,6 @@ mod tests {
 
     #[test]
     fn parses_what_the_kernel_writes() {
-        let stat = "42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 111 222 0 0 20 0 7 0";
-        assert_eq!(parse_cpu_ticks(stat), Some(333));
         assert_eq!(parse_machine("cpu  1 2 3 4 5 6 7 8 0 0\ncpu0 1 1 1 1"), Some((19, 8)));
         assert_eq!(field("rchar: 1\nwrite_bytes: 4096\n", "write_bytes:"), Some(4096));
         assert_eq!(field("VmRSS:\t  12 kB\n", "VmRSS:"), Some(12));
@@ -339,8 +330,16 @@ mod tests {
         assert_eq!(parse_device(device), Some(expected));
         let line = "0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 4711 1 0 100 0 0 10 0";
         assert_eq!(parse_listener(line), Some((8080, 4711)));
-        assert_eq!(parse_cpu_ticks("nonsense"), None);
         assert_eq!(parse_device(""), None);
+    }
+
+    #[test]
+    fn a_task_may_have_any_name() {
+        let renamed = || {
+            rustix::thread::set_name(c"a) b (\xff) S 1").unwrap();
+            cpu_ticks(rustix::thread::gettid().as_raw_pid() as u32)
+        };
+        assert!(std::thread::spawn(renamed).join().unwrap().is_some());
     }
 
     #[test]

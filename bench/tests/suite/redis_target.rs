@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ringraft_bench::clock::MonotonicClock;
-use ringraft_bench::recorder::ErrorKind;
-use ringraft_bench::targets::redis::RedisTarget;
-use ringraft_bench::targets::resp::{RespReply, parse};
-use ringraft_bench::targets::{Completion, LoadTarget, Observation};
-use ringraft_bench::workload::{KeyDistribution, OperationKind, Workload, WorkloadOptions, mark_of};
+use ringraft_load::clock::MonotonicClock;
+use ringraft_load::targets::operation::{ErrorKind, OperationKind, mark_of};
+use ringraft_load::targets::redis::RedisTarget;
+use ringraft_load::targets::resp::{RespReply, parse};
+use ringraft_load::targets::{Completion, LoadTarget, Observation};
+use ringraft_load::workload::{KeyDistribution, Workload, WorkloadOptions};
 
 /// Reads one command; `None` at the end of the stream.
 pub(crate) fn command(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Option<Vec<Vec<u8>>> {
@@ -131,7 +131,7 @@ fn puts_and_gets_with_answers_in_pieces() {
     let mark = mark_of(puts.current().value);
     target.submit(&puts.current(), 7, 0).unwrap();
     for (tag, key) in [(8, *b"bench-0000000001"), (9, *b"bench-0000000002")] {
-        let get = ringraft_bench::workload::Operation { kind: OperationKind::Get, key: &key, value: &[] };
+        let get = ringraft_load::targets::operation::Operation { kind: OperationKind::Get, key: &key, value: &[] };
         target.submit(&get, tag, 0).unwrap();
     }
     let results: Vec<_> = collect(&mut target, 3).iter().map(|end| (end.tag, end.result)).collect();

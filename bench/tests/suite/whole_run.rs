@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::Parser;
-use ringraft_bench::merge::merge;
-use ringraft_bench::{BenchArgs, ClusterUnderLoad, Ended, RunArgs, RunSignals, run_with};
+use ringraft_bench::{Arguments, BenchArgs, Cluster, Ended, RunSignals, measure, merge};
+use ringraft_load::clock::MonotonicClock;
 use serde_json::Value;
 
 use crate::redis_target::{answer, command};
@@ -101,16 +101,14 @@ fn serve(planted: Planted) -> (String, Arc<Mutex<Store>>) {
 struct Program {
     #[command(flatten)]
     bench: BenchArgs,
-    #[command(flatten)]
-    run: RunArgs,
 }
 
 fn run(address: &str, words: &str) -> Ended {
     let words = format!("bench --target redis --redis {address} --warmup 0s --timeout 60s {words}");
-    let Program { bench, run } = Program::parse_from(words.split(' '));
-    run.validate(&bench).unwrap();
+    let Program { bench } = Program::parse_from(words.split(' '));
+    bench.validate().unwrap();
     let signals = RunSignals { begun: &AtomicBool::new(false), stop: &AtomicBool::new(false) };
-    run_with(&bench, &run, &ClusterUnderLoad::default(), None, signals).unwrap()
+    measure(&Arguments::of(bench), &Cluster::default(), MonotonicClock::start(), signals).unwrap()
 }
 
 const VERIFIED: &str =

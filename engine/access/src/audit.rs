@@ -11,9 +11,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::SystemTime;
 
-use ringraft_net::internal::AdminCommand;
 use ringraft_net::tls::token_of_name;
-use ringraft_net::wire::AdminRequest;
+use ringraft_net::wire::{AdminCommand, AdminRequest};
 use serde::Serialize;
 
 use crate::caller::Caller;

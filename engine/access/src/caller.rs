@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use ringraft_net::internal::matched_prefix;
 use ringraft_net::keys::{LEADER_CHECK, key_behind, prefix_end};
 use ringraft_net::redis::commands::{self, Verb};
+use ringraft_net::redis::matched_prefix;
 use ringraft_net::wire::OperationRef;
 
 use crate::document::{ClusterRight, KeyRight, UserLimits};

@@ -51,7 +51,7 @@ fn wal_config() -> ringraft_wal::ValidConfig {
     config.validate(WalIdentity { cluster: CLUSTER, node: 1, shard: 0 }).expect("valid")
 }
 
-fn server() -> ShardServer<MemDisk, usize> {
+fn server() -> ShardServer<usize> {
     let topology = Topology::initial([(NodeId(1), vec![String::from("n1:1")])], 1, 1, 1).expect("valid");
     let mut settings = ShardSettings::new(NodeId(1), 0, Arc::new(topology));
     settings.consensus = Config {
@@ -71,7 +71,7 @@ fn server() -> ShardServer<MemDisk, usize> {
     settings.security = SecuritySettings { cluster: CLUSTER, tls: Mode::Require, random: Some(|| 0x5eed) };
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
-    let shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings");
+    let shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), Box::new(disk)).expect("settings");
     let local = Local {
         cluster: CLUSTER,
         node: 1,
@@ -92,7 +92,7 @@ struct Talk {
 }
 
 struct World {
-    server: ShardServer<MemDisk, usize>,
+    server: ShardServer<usize>,
     board: NodeBoard,
     talks: BTreeMap<usize, Talk>,
     next: usize,
@@ -152,8 +152,8 @@ impl World {
     fn turn(&mut self) {
         for _ in 0..4 {
             let mut done = Vec::new();
-            while !self.server.shard_mut().disk().pending().is_empty() {
-                done.push(self.server.shard_mut().disk().finish(0));
+            while !self.server.shard_mut().disk::<MemDisk>().pending().is_empty() {
+                done.push(self.server.shard_mut().disk::<MemDisk>().finish(0));
             }
             self.server.turn(self.now(), done.into_iter()).expect("guests do not end a node");
             while let Some(buffer) = self.server.next_outgoing() {

@@ -39,7 +39,7 @@ fn wal_config() -> ringraft_wal::ValidConfig {
     config.validate(WalIdentity { cluster: [1; 16], node: 1, shard: 0 }).expect("valid")
 }
 
-fn shard() -> Shard<MemDisk> {
+fn shard() -> Shard {
     let nodes = (1..=3).map(|node| (NodeId(node), vec![format!("n{node}:1")]));
     let topology = Topology::initial(nodes, 2, 1, 3).expect("valid");
     let mut settings = ShardSettings::new(NodeId(1), 0, Arc::new(topology));
@@ -59,7 +59,7 @@ fn shard() -> Shard<MemDisk> {
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (4 << 10, 0);
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
-    Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).expect("settings")
+    Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), Box::new(disk)).expect("settings")
 }
 
 fn request(input: &mut Unstructured<'_>) -> Result<Request> {
@@ -230,7 +230,7 @@ fn peer_frame(input: &mut Unstructured<'_>) -> Result<Vec<u8>> {
 }
 
 struct World {
-    shard: Shard<MemDisk>,
+    shard: Shard,
     client: ConnectionId,
     buffer: ReceiveBuffer,
 }
@@ -255,9 +255,9 @@ impl World {
             5 => self.shard.peer_connected(NodeId(input.int_in_range(2..=3)?), PROTOCOL_VERSION),
             6 => self.shard.peer_disconnected(NodeId(input.int_in_range(2..=3)?)),
             _ => {
-                let pending = self.shard.disk().pending().len();
+                let pending = self.shard.disk::<MemDisk>().pending().len();
                 if pending > 0 {
-                    let completion = self.shard.disk().finish(input.choose_index(pending)?);
+                    let completion = self.shard.disk::<MemDisk>().finish(input.choose_index(pending)?);
                     self.shard.disk_done(completion);
                 }
             }

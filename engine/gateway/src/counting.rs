@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use axum::http::{Method, Request};
 use axum::response::Response;
-use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
+use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use tonic::Code;
 
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};

@@ -19,7 +19,6 @@
 
 mod auth;
 mod commands;
-mod compat;
 mod counting;
 mod entrance;
 mod errors;
@@ -27,8 +26,6 @@ mod errors;
 mod fake;
 pub mod grpc;
 pub mod http;
-#[doc(hidden)]
-pub mod internal;
 mod limits;
 mod listen;
 mod once;
@@ -45,11 +42,10 @@ mod threads;
 mod view;
 mod watching;
 
-pub use compat::{start, start_on_threads};
 pub use errors::{Code, Failure};
 pub use operator::{AdminAnswer, Operator};
-pub use ringraft_net::{ElsewhereView, FollowerView, NodeView, ReplicaView};
-pub use running::{Addresses, Running, StartError};
-pub use settings::{CpuProfile, Profiler, ReplicaChange, Settings, Sources, Telemetry};
+pub use running::{Addresses, Running, StartError, start};
+pub use settings::{CpuProfile, OwnNode, Profiler, ReplicaChange, Settings, Sources, Telemetry};
+pub use shared_port::SharedPort;
 pub use state::{GatewayState, WriteRoute};
 pub use view::ClusterView;

@@ -24,7 +24,7 @@ use hyper::server::conn::{http1, http2};
 use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
-use ringraft_net::internal::{HTTP2_BEGIN, Opening};
+use ringraft_net::protocols::{HTTP2_BEGIN, Opening};
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained};
 use ringraft_net::wire::RefusalCode;
@@ -506,8 +506,8 @@ mod tests {
 
     use super::*;
     use crate::fake::{Fake, NODE, run, serve};
-    use crate::grpc::generated::admin::GetNodeInfoRequest;
-    use crate::grpc::generated::admin::admin_service_client::AdminServiceClient;
+    use crate::grpc::proto::admin::GetNodeInfoRequest;
+    use crate::grpc::proto::admin::admin_service_client::AdminServiceClient;
 
     #[test]
     fn a_connection_that_begins_as_http2_and_goes_no_further_is_closed() {

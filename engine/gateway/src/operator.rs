@@ -211,7 +211,7 @@ pub(crate) fn warning(request: &AdminRequest) -> Option<String> {
     let (AdminRequest::AddNode { addresses, .. } | AdminRequest::ReplaceNode { addresses, .. }) = request else {
         return None;
     };
-    ringraft_net::internal::wildcard_problem(addresses)
+    ringraft_net::wire::wildcard_problem(addresses)
 }
 
 fn lost(problem: &str) -> Failure {

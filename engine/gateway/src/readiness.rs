@@ -115,12 +115,12 @@ impl Findings {
 mod tests {
     use super::*;
     use crate::fake::{Fake, run};
-    use crate::view::ReplicaView;
+    use crate::view::ReplicaReport;
 
     /// A node whose replicas all serve, and know these leaders.
     fn view(leaders: &[Option<u64>]) -> ClusterView {
         let replica = |(group, leader): (u32, &Option<u64>)| {
-            (group, ReplicaView { group, leader: *leader, serving: true, ..ReplicaView::default() })
+            (group, ReplicaReport { group, leader: *leader, serving: true, ..ReplicaReport::default() })
         };
         ClusterView { replicas: (0..).zip(leaders).map(replica).collect(), ..ClusterView::default() }
     }

@@ -34,7 +34,7 @@ pub(crate) fn declared_length(headers: &HeaderMap) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::grpc::generated::kv::kv_service_server::SERVICE_NAME;
+    use crate::grpc::proto::kv::kv_service_server::SERVICE_NAME;
 
     #[test]
     fn paths_are_those_of_the_services() {

@@ -1,14 +1,12 @@
 //! Starts and stops the gateway.
 //!
-//! Invariants: each thread has its own client of the cluster; [`launch`] returns a bind failure instead of just
+//! Invariants: each thread has its own client of the cluster; [`start`] returns a bind failure instead of just
 //! logging it; [`Running::stop`] waits at most [`DRAIN`] for requests in flight, then sends their spans.
 
 use std::future;
 use std::io;
 use std::iter;
 use std::net::{SocketAddr, TcpStream};
-use std::num::NonZero;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
@@ -23,7 +21,7 @@ use crate::entrance::{Entrance, Guards};
 use crate::http;
 use crate::limits::slots::ConnectionSlots;
 use crate::listen::{Listener, Listeners};
-use crate::settings::{OwnNode, Settings, Sources};
+use crate::settings::{Settings, Sources};
 use crate::shared_port::SharedPort;
 use crate::state::GatewayState;
 use crate::telemetry::Spans;
@@ -98,7 +96,6 @@ impl Running {
     }
 
     /// Where the shard passes connections on, if the two share a port.
-    #[doc(hidden)]
     #[must_use]
     pub fn shared_port(&self) -> Option<SharedPort> {
         self.shared_port.clone()
@@ -123,42 +120,23 @@ impl Drop for Running {
     }
 }
 
-/// Everything that a gateway needs to start. [`Settings`] and [`Sources`] are public and cannot gain fields, so a new
-/// setting becomes a field here.
-pub struct Launch {
-    /// Addresses and limits.
-    pub settings: Settings,
-    /// What the gateway learns from its node.
-    pub sources: Sources,
-    /// The connections are spread over this many threads. Each opens its own connection to every shard that it asks.
-    pub threads: NonZero<usize>,
-    /// The most watches at a time.
-    pub watches_max: usize,
-    /// Set when the node is asked to stop. The node then no longer reports that it is ready.
-    pub stopping: Arc<AtomicBool>,
-    /// The node that the gateway runs on.
-    pub node: OwnNode,
-    /// Whether the shard at the first endpoint listens at `http_address`, and passes HTTP connections to the gateway.
-    pub shares_port: bool,
-}
-
 /// Starts the gateway on threads of its own; returns when everything is bound.
 ///
 /// # Errors
 /// [`StartError`].
-pub fn launch(given: Launch) -> Result<Running, StartError> {
-    let (settings, thread_count) = (&given.settings, given.threads);
-    check(settings)?;
+pub fn start(settings: Settings, sources: Sources) -> Result<Running, StartError> {
+    check(&settings)?;
     if !settings.pprof_address.is_empty() {
         ringraft_heap::start_sampling();
     }
     let (stop, stopped) = watch::channel(false);
     let (bound, answer) = mpsc::channel();
     let slots = Arc::new(ConnectionSlots::new(settings.connections_max));
-    let (shared_port, from_shard) = given.shares_port.then(|| SharedPort::new(&slots)).unzip();
+    let (shared_port, from_shard) = settings.shares_port.then(|| SharedPort::new(&slots)).unzip();
 
     let serve = move || {
-        let work = async |threads| run(given, threads, slots, from_shard, stopped, &bound).await;
+        let thread_count = settings.threads;
+        let work = async |threads| run(settings, sources, threads, Intake { slots, from_shard }, stopped, &bound).await;
         if let Err(error) = threads::run_on(thread_count, work) {
             _ = bound.send(Err(StartError::Thread(error)));
         }
@@ -212,12 +190,18 @@ fn start_clients(settings: &Settings, threads: &Threads) -> Result<(Client, Vec<
     Ok((first, others))
 }
 
-/// Serves until the gateway is stopped. Sends the addresses to `bound` as soon as it listens, or else the reason why not.
-async fn run(
-    Launch { settings, sources, watches_max, stopping, node, .. }: Launch,
-    threads: Arc<Threads>,
+/// What the listeners share with the shard, which may pass connections on.
+struct Intake {
     slots: Arc<ConnectionSlots>,
     from_shard: Option<Receiver<TcpStream>>,
+}
+
+/// Serves until the gateway is stopped. Sends the addresses to `bound` as soon as it listens, or else the reason why not.
+async fn run(
+    settings: Settings,
+    sources: Sources,
+    threads: Arc<Threads>,
+    Intake { slots, from_shard }: Intake,
     stopped: watch::Receiver<bool>,
     bound: &mpsc::Sender<Result<Addresses, StartError>>,
 ) {
@@ -231,8 +215,8 @@ async fn run(
         }
     };
 
-    let node = Arc::new(node);
-    let state = GatewayState::of_node(settings, sources.clone(), first_client, watches_max, stopping);
+    let node = Arc::clone(&sources.node);
+    let state = GatewayState::new(settings, sources.clone(), first_client);
     let states = iter::once(state.clone()).chain(other_clients.into_iter().map(|client| state.for_thread(client)));
     let guards: Vec<_> =
         states.map(|state| Arc::new(Guards { state, node: Arc::clone(&node), spans: spans.clone() })).collect();

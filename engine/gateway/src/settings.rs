@@ -5,13 +5,14 @@
 
 use std::fmt;
 use std::net::SocketAddr;
+use std::num::NonZero;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, SystemTime};
 
 use ringraft_access::{Access, AuditEvent};
-use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
+use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::tls::Tls;
 
 /// Addresses and bounds of the gateway of one node.
@@ -31,12 +32,18 @@ pub struct Settings {
     pub metrics_address: String,
     /// `/debug/pprof/` is served here and nowhere else; empty: not at all.
     pub pprof_address: String,
+    /// Whether the shard at the first endpoint listens at `http_address`, and passes HTTP connections to the gateway.
+    pub shares_port: bool,
+    /// The connections are spread over this many threads. Each opens its own connection to every shard that it asks.
+    pub threads: NonZero<usize>,
     /// Whether a follower forwards writes to the leader instead of answering with `307`.
     pub proxy: bool,
     /// Maximum open connections across all listeners; further ones wait to be accepted.
     pub connections_max: usize,
     /// Maximum concurrent requests; further ones are refused with `429`.
     pub requests_max: usize,
+    /// Maximum concurrent watches.
+    pub watches_max: usize,
     /// Maximum bytes of unsent client responses across all connections.
     pub answers_bytes_max: usize,
     /// A connection is closed if its client reads nothing of a response for this long.
@@ -70,9 +77,12 @@ impl Default for Settings {
             grpc_address: String::new(),
             metrics_address: String::new(),
             pprof_address: String::new(),
+            shares_port: false,
+            threads: NonZero::<usize>::MIN,
             proxy: false,
             connections_max: 10_000,
             requests_max: 4_096,
+            watches_max: 256,
             answers_bytes_max: 64 << 20,
             write_timeout: Duration::from_secs(30),
             body_bytes_max: 4 << 20,
@@ -164,6 +174,10 @@ pub struct Sources {
     pub access: Arc<dyn Fn() -> Arc<Access> + Send + Sync>,
     /// Writes an event to the audit log.
     pub audit: Arc<dyn Fn(AuditEvent) + Send + Sync>,
+    /// Set when the node is asked to stop. The node then no longer reports that it is ready.
+    pub stopping: Arc<AtomicBool>,
+    /// The node that the gateway runs on.
+    pub node: Arc<OwnNode>,
 }
 
 impl fmt::Debug for Sources {
@@ -178,6 +192,14 @@ impl Default for Sources {
         let access = Arc::<Access>::default();
         let access = Arc::new(move || Arc::clone(&access));
         let audit = Arc::new(|_| {});
-        Self { metrics: Arc::new(String::new), changes: Arc::new(Vec::new), profile, access, audit }
+        Self {
+            metrics: Arc::new(String::new),
+            changes: Arc::new(Vec::new),
+            profile,
+            access,
+            audit,
+            stopping: Arc::default(),
+            node: Arc::default(),
+        }
     }
 }

@@ -5,7 +5,7 @@
 //! It forwards only requests that the caller is allowed to make, and decides which node a write goes to.
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -32,8 +32,6 @@ use crate::view::{ClusterView, Views};
 /// Polling interval while waiting for the cluster to become known.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Maximum number of concurrent watches, for a gateway that is started without its node's settings.
-pub(crate) const WATCHES_MAX: usize = 256;
 /// A watch ends when no node has served one of its groups for this long. Several elections fit into this time.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Upper bound on a request's encoded size without its operations.
@@ -94,9 +92,6 @@ struct OfGateway {
     sources: Sources,
     /// Limits concurrent watches.
     watches: Arc<Semaphore>,
-    watches_max: usize,
-    /// The node has been asked to stop.
-    stopping: Arc<AtomicBool>,
     /// The gateway has been asked to stop.
     is_ending: watch::Sender<bool>,
     /// The limits for client requests and for operator requests.
@@ -162,28 +157,15 @@ pub enum WriteRoute {
 impl GatewayState {
     /// Creates the state around a running client.
     pub fn new(settings: Settings, sources: Sources, client: Client) -> Self {
-        Self::of_node(settings, sources, client, WATCHES_MAX, Arc::default())
-    }
-
-    /// Like `new`, but also takes the limit on concurrent watches, and the flag that is set when the node is stopping.
-    pub(crate) fn of_node(
-        settings: Settings,
-        sources: Sources,
-        client: Client,
-        watches_max: usize,
-        stopping: Arc<AtomicBool>,
-    ) -> Self {
         let operator = Operator::new(client.clone(), &settings);
         let views = Arc::new(Views::new(operator.clone(), settings.node));
         let (groups, is_ending) = (OnceLock::new(), watch::Sender::new(false));
         let lanes = [Lane::of_clients(&settings), Lane::of_operators(&settings)];
         let (usages, refusals, started) = (Mutex::default(), Mutex::default(), Instant::now());
         let shared = Arc::new(OfGateway {
+            watches: Arc::new(Semaphore::new(settings.watches_max)),
             settings,
             sources,
-            watches: Arc::new(Semaphore::new(watches_max)),
-            watches_max,
-            stopping,
             is_ending,
             lanes,
             views,
@@ -455,7 +437,7 @@ impl GatewayState {
 
     /// Whether the node is about to stop.
     pub(crate) fn is_stopping(&self) -> bool {
-        self.inner.shared.stopping.load(Ordering::Relaxed)
+        self.inner.shared.sources.stopping.load(Ordering::Relaxed)
     }
 
     /// Ends all watches. Their response streams would otherwise never end.
@@ -471,7 +453,7 @@ impl GatewayState {
     /// A permit that a watch must hold while it runs.
     pub(crate) fn watch_permit(&self) -> Result<OwnedSemaphorePermit, Failure> {
         let permit = Arc::clone(&self.inner.shared.watches).try_acquire_owned();
-        let max = self.inner.shared.watches_max;
+        let max = self.inner.shared.settings.watches_max;
         let message =
             || format!("this node has {max} watches: ask another, or raise watches_max and http_connections_max");
         permit.map_err(|_| Failure::new(Code::Overloaded, message()))
@@ -479,7 +461,7 @@ impl GatewayState {
 
     /// The number of running watches.
     pub(crate) fn watch_count(&self) -> usize {
-        self.inner.shared.watches_max - self.inner.shared.watches.available_permits()
+        self.inner.shared.settings.watches_max - self.inner.shared.watches.available_permits()
     }
 
     /// The cluster as the client knows it.

@@ -16,8 +16,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime};
 
-pub(crate) use ringraft_net::internal::ShardReport;
-pub(crate) use ringraft_net::{ElsewhereView, FollowerView, NodeView, ReplicaView};
+pub(crate) use ringraft_net::status_report::{
+    ElsewhereReport, FollowerReport, PeerNodeReport, ReplicaReport, ShardReport,
+};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::task::JoinHandle;
 use tracing::info;
@@ -34,7 +35,7 @@ const LATE_FACTOR: u32 = 4;
 const AGE_FACTOR: u32 = 20;
 
 /// The cluster as one node sees it at one moment.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct ClusterView {
     /// The node.
     pub node: u64,
@@ -43,11 +44,11 @@ pub struct ClusterView {
     /// Shards of each node.
     pub shards: u16,
     /// The node's replicas, by group.
-    pub replicas: BTreeMap<u32, ReplicaView>,
+    pub replicas: BTreeMap<u32, ReplicaReport>,
     /// The other groups, by group.
-    pub elsewhere: BTreeMap<u32, ElsewhereView>,
+    pub elsewhere: BTreeMap<u32, ElsewhereReport>,
     /// All nodes it knows, itself included, by id.
-    pub nodes: BTreeMap<u64, NodeView>,
+    pub nodes: BTreeMap<u64, PeerNodeReport>,
     /// Whether flushes of one of its shards have stopped.
     pub disk_stalled: bool,
     /// Whether flushes of one of its shards are far slower than those of the other nodes.
@@ -62,21 +63,21 @@ impl ClusterView {
         let mut view = Self { node, groups, shards: shards.len() as u16, ..Self::default() };
         for shard in shards {
             if view.nodes.is_empty() {
-                let own = NodeView {
+                let own = PeerNodeReport {
                     node,
                     alive: true,
                     release: String::from(env!("CARGO_PKG_VERSION")),
-                    requests_per_second: 0,
                     http_address: shard.http_address,
                     grpc_address: shard.grpc_address,
+                    ..PeerNodeReport::default()
                 };
                 view.nodes.insert(node, own);
-                view.nodes.extend(shard.nodes.into_iter().map(|node| (node.node, node.into())));
+                view.nodes.extend(shard.nodes.into_iter().map(|node| (node.node, node)));
             }
             view.disk_stalled |= shard.disk_stalled;
             view.disk_slow |= shard.disk_slow;
             view.repairing |= shard.repair.is_some();
-            view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica.into())));
+            view.replicas.extend(shard.groups.into_iter().map(|replica| (replica.group, replica)));
             view.elsewhere.extend(shard.elsewhere.into_iter().map(|group| (group.group, group)));
         }
         view
@@ -100,7 +101,7 @@ impl ClusterView {
 
     /// A node it knows.
     #[must_use]
-    pub fn node(&self, node: u64) -> Option<&NodeView> {
+    pub fn node(&self, node: u64) -> Option<&PeerNodeReport> {
         self.nodes.get(&node)
     }
 }

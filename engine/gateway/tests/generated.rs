@@ -2,7 +2,6 @@
 //!
 //! They are in the repository because the generator would add 40 packages to every first build.
 //! After a change of a `.proto` file, this test rewrites them and fails once.
-//! It leaves `proto/generated/frozen` alone, which has the types that releases export.
 
 use std::fs;
 use std::path::Path;

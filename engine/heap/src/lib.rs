@@ -25,7 +25,6 @@ use mimalloc::MiMalloc;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-#[doc(hidden)]
 pub use self::purge::purge_at_once;
 pub use self::purge::start_purging;
 

@@ -21,7 +21,6 @@ use std::time::Duration;
 
 use ringraft_net::redis::reply;
 
-#[doc(hidden)]
 pub use self::limits::SOURCE_BYTES_MAX;
 use self::limits::{Deadline, TIME_MAX};
 pub use self::sandbox::name_of;

@@ -49,7 +49,6 @@ use crate::{
 impl RaftCore {
     /// Raises the commit index to one that the host has stored (thesis 3.8). A leader ignores the call: it commits the
     /// earlier entries together with its own first entry.
-    #[doc(hidden)]
     pub fn recall_commit(&mut self, index: Index) {
         if !matches!(self.role, RoleState::Leader(_)) {
             let held_index = index.min(self.log.last().index);
@@ -60,7 +59,6 @@ impl RaftCore {
 
     /// Drops a follower's entries after `index`. The host must have seen that the entry `index` conflicts with the log
     /// of the present leader, so none of them is committed (Raft 5.3).
-    #[doc(hidden)]
     pub fn drop_entries_after(&mut self, index: Index) {
         assert!(matches!(self.role, RoleState::Follower(_)), "only a follower drops entries");
         self.truncate_log_from(index + 1);

@@ -9,7 +9,6 @@ use crate::{core::RaftCore, ids::NodeId, message::Message, role::RoleState};
 impl RaftCore {
     /// Reports that bytes of `peer` have arrived in the last heartbeat interval, but that its heartbeats or responses still
     /// wait behind a long message. A follower notifies its leader that it is there, since it has nothing to respond to.
-    #[doc(hidden)]
     pub fn excuse_silence(&mut self, peer: NodeId) {
         let interval = self.config.heartbeat_ticks;
         match &mut self.role {
@@ -30,7 +29,6 @@ impl RaftCore {
     }
 
     /// Lets a leader wait one tick longer before it sends its entries to `peer` again, because they may not have left yet.
-    #[doc(hidden)]
     pub fn put_off_resend(&mut self, peer: NodeId) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         for progress in leader.peers.iter_mut().filter(|progress| progress.id == peer) {

@@ -199,7 +199,6 @@ mod snapshot;
 mod succession;
 mod transfer;
 
-#[doc(hidden)]
 pub use crate::role::Reluctance;
 pub use crate::{
     config::{Config, ConfigError, ValidConfig},

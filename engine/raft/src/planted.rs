@@ -3,16 +3,14 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
-use crate::{
-    core::{Outbox, RaftCore},
-    ids::{EntryId, Index, NodeId, Term},
-    log::LogTerms,
-    membership::{Membership, Memberships},
-    message::{EntryMeta, Message, VoteRequest},
-    role::{Leader, RoleState},
-};
+use crate::core::{Outbox, RaftCore};
+use crate::ids::{EntryId, Index, NodeId, Term};
+use crate::log::LogTerms;
+use crate::membership::{Membership, Memberships};
+use crate::message::{EntryMeta, Message, VoteRequest};
+use crate::role::{Leader, RoleState};
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 

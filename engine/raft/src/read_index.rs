@@ -58,7 +58,6 @@ impl RaftCore {
 
     /// Like [`RaftCore::read_index`], for a read at the member `node`. That member gets a heartbeat as soon as it may
     /// apply the round's index.
-    #[doc(hidden)]
     pub fn read_index_for(&mut self, node: NodeId) -> Result<ReadContext, ReadError> {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.peers.iter_mut().for_each(|peer| peer.is_reading |= peer.id == node);
@@ -68,13 +67,11 @@ impl RaftCore {
 
     /// Lets a round wait this long for the fastest quorum before all members are asked. The host must call
     /// [`RaftCore::ready`] at [`RaftCore::read_deadline_us`]. With 0, the default, every round goes to all.
-    #[doc(hidden)]
     pub fn set_read_timeout(&mut self, timeout_us: u64) {
         self.read_timeout_us = timeout_us;
     }
 
     /// While it is held, the open round collects reads and does not close. So the rounds of several groups can leave together.
-    #[doc(hidden)]
     #[inline]
     pub fn hold_read_round(&mut self, is_held: bool) {
         if let RoleState::Leader(leader) = &mut self.role {
@@ -84,7 +81,6 @@ impl RaftCore {
 
     /// Closes the open round without sending heartbeats, because the host is about to propose an entry. If a quorum has
     /// not acknowledged one after twice the [read timeout](Self::set_read_timeout), all members get a heartbeat.
-    #[doc(hidden)]
     pub fn confirm_reads_by_next_entry(&mut self) {
         let index = self.read_floor();
         let last_index = self.log.last().index;
@@ -110,14 +106,12 @@ impl RaftCore {
     }
 
     /// When the round in flight is late, unless it is already.
-    #[doc(hidden)]
     #[must_use]
     pub fn read_deadline_us(&self) -> Option<u64> {
         if let RoleState::Leader(leader) = &self.role { leader.reads.deadline_us } else { None }
     }
 
     /// Makes all later reads of this term wait until `index` is committed. `Index::MAX` stands for the index of the next call.
-    #[doc(hidden)]
     pub fn set_read_floor(&mut self, index: Index) {
         let RoleState::Leader(leader) = &mut self.role else { return };
         leader.reads.floor = index;
@@ -130,7 +124,6 @@ impl RaftCore {
     }
 
     /// The index that a read must see if it arrives at this leader now.
-    #[doc(hidden)]
     #[must_use]
     pub fn read_floor(&self) -> Index {
         let floor = if let RoleState::Leader(leader) = &self.role { leader.reads.floor } else { 0 };

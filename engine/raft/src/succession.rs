@@ -21,13 +21,11 @@ use crate::{
 impl RaftCore {
     /// Lets the first election after the loss of a leader go in the order of node ids. Without this call, every timeout is
     /// random. All replicas of a group should get the same direction.
-    #[doc(hidden)]
     pub fn order_succession(&mut self, is_descending: bool) {
         self.succession = Some(Succession { is_descending, ..Succession::default() });
     }
 
     /// Lets these nodes campaign after the others. It may name this node too. All replicas should get the same list.
-    #[doc(hidden)]
     pub fn set_reluctant(&mut self, reluctant: &[(NodeId, Reluctance)]) {
         let had_better_voter = self.has_better_voter();
         self.reluctant = reluctant.to_vec();
@@ -43,7 +41,6 @@ impl RaftCore {
     }
 
     /// The list that [`Self::set_reluctant`] has set.
-    #[doc(hidden)]
     #[must_use]
     pub fn reluctant(&self) -> &[(NodeId, Reluctance)] {
         &self.reluctant
@@ -67,7 +64,6 @@ impl RaftCore {
 
     /// Reports that the process of this follower's leader seems to have ended. The follower grants votes from now on, and
     /// campaigns when it is its turn. The host must not call this while the leader may hold a lease by this node's promise.
-    #[doc(hidden)]
     pub fn give_up_leader(&mut self) {
         let RoleState::Follower(follower) = &mut self.role else { return };
         let Some(leader) = follower.leader.take() else { return };

@@ -70,7 +70,6 @@ impl RaftCore {
 
     /// Like [`Self::transfer_leadership`], but asks `to` to campaign at once. Meant for a leader that cannot learn in time
     /// whether `to` has every entry, because it receives nothing or its link is too slow. It replaces any other transfer.
-    #[doc(hidden)]
     pub fn nominate(&mut self, to: NodeId) {
         let is_other_voter = to != self.config.id && self.membership().is_voter(to);
         let RoleState::Leader(leader) = &mut self.role else { return };
@@ -143,7 +142,6 @@ impl RaftCore {
     /// Lets each commit restart the timeout of the present transfer, so that a slow leader with a long backlog can hand over.
     ///
     /// New writes would wait behind that backlog anyway, and it cannot grow during the transfer.
-    #[doc(hidden)]
     pub fn let_transfer_wait_for_backlog(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role
             && let Some(transfer) = &mut leader.transfer

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+/// The clients of a lock, for tests that drive them against these shards.
+pub use ringraft_client::internal::{Holder, Waiter, WaiterStep};
 use ringraft_engine::ports::clients::ConnectionId;
 use ringraft_engine::shard::{Shard, ShardSettings};
 use ringraft_engine::snapshot::{FileLoader, load_newest};
@@ -19,7 +21,7 @@ use ringraft_wal::mem::MemDisk;
 /// A shard with its disk and one client.
 pub struct TestShard {
     /// The shard.
-    pub shard: Shard<MemDisk>,
+    pub shard: Shard,
     /// Its client.
     pub client: ConnectionId,
     /// If set, disk operations complete automatically in the next turn.
@@ -40,12 +42,12 @@ impl TestShard {
         let identity = settings.live.snapshots.identity;
         let loaded = load_newest(&recovered, identity, settings.limits, read, |_, _| {});
         let loaded = loaded.map_err(|error| error.to_string())?;
-        let started = Shard::from_log(settings, config.clone(), recovered, loaded, disk);
+        let started = Shard::from_log(settings, config.clone(), recovered, loaded, Box::new(disk));
         Self::of(started.map_err(|error| error.to_string())?)
     }
 
     /// Connects the client to a shard.
-    pub(crate) fn of(mut shard: Shard<MemDisk>) -> Result<Self, String> {
+    pub(crate) fn of(mut shard: Shard) -> Result<Self, String> {
         let client = shard.clients().open().ok_or_else(|| String::from("there is no space for one client"))?;
         Ok(Self { shard, client, flushing: true })
     }
@@ -56,8 +58,8 @@ impl TestShard {
     /// The shard hit a fatal error.
     pub fn turn(&mut self) -> Result<bool, String> {
         let mut moved = false;
-        while self.flushing && !self.shard.disk().pending().is_empty() {
-            let completion = self.shard.disk().finish(0);
+        while self.flushing && !self.shard.disk::<MemDisk>().pending().is_empty() {
+            let completion = self.shard.disk::<MemDisk>().finish(0);
             self.shard.disk_done(completion);
             moved = true;
         }
@@ -65,7 +67,7 @@ impl TestShard {
         if let Some(fatal) = self.shard.fatal() {
             return Err(fatal.to_string());
         }
-        Ok(moved || self.shard.wants_turn() || (self.flushing && !self.shard.disk().pending().is_empty()))
+        Ok(moved || self.shard.wants_turn() || (self.flushing && !self.shard.disk::<MemDisk>().pending().is_empty()))
     }
 
     /// The next bytes for another node.

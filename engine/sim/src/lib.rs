@@ -25,11 +25,8 @@
 //! `checkers/mod.rs` lists the checkers and their properties.
 
 mod checkers;
-mod compat;
 mod disk;
 mod events;
-#[doc(hidden)]
-pub mod internal;
 pub mod kit;
 pub mod matrix;
 #[cfg(feature = "mutants")]
@@ -47,6 +44,7 @@ mod trace;
 mod world;
 
 pub use checkers::Violation;
+pub use checkers::excused::Excused;
 pub use plan::Fault;
 pub use ringraft_checker::{history, linearizability};
 pub use run::RunOutcome;

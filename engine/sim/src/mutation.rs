@@ -3,10 +3,10 @@
 //! The search needs a build with the feature `mutants`.
 //! Invariant: one mutant is active at a time, for all threads. The unmutated code must pass the same seeds.
 
-use ringraft_mutants::internal::{Mutant as Listed, activate};
+pub use ringraft_mutants::Mutant;
+use ringraft_mutants::activate;
 
 use crate::checkers::Violation;
-pub use crate::compat::mutation::{Mutant, score};
 use crate::run_seed;
 use crate::runner::{Campaign, campaign};
 use crate::scenario::{SCENARIOS, Scenario, run_scenario};
@@ -16,41 +16,41 @@ use crate::trace::TraceMode;
 const STARTS: [u64; 3] = [1, 1_000_001, 2_000_001];
 
 /// The mutants that random plans seldom expose, by the scenario in which they are sought.
-const SOUGHT_IN_SCENARIOS: &[(&str, &[Listed])] = &[
+const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     // Few random plans have a node that the others outgrow.
-    ("outgrown-follower", &[Listed::StarvedForEver, Listed::SmallLeaderOverdraws, Listed::HeldPassesBudget]),
-    ("starved-leader", &[Listed::NewLeaderOverdraws]),
+    ("outgrown-follower", &[Mutant::StarvedForEver, Mutant::SmallLeaderOverdraws, Mutant::HeldPassesBudget]),
+    ("starved-leader", &[Mutant::NewLeaderOverdraws]),
     // In a random plan, a snapshot or a new leader can rescue the follower before the run ends.
-    ("lost-tail", &[Listed::LossIgnored]),
+    ("lost-tail", &[Mutant::LossIgnored]),
     // One random plan in three hundred is like each of these.
-    ("stale-tail", &[Listed::StaleTailStays]),
-    ("stranded-replica", &[Listed::StrandedForEver]),
-    ("interrupted-restore", &[Listed::RestoreUnmarked]),
+    ("stale-tail", &[Mutant::StaleTailStays]),
+    ("stranded-replica", &[Mutant::StrandedForEver]),
+    ("interrupted-restore", &[Mutant::RestoreUnmarked]),
     // These need a rare kind of plan, and within it a rare order of events.
-    ("short-of-memory", &[Listed::OnlyLeaderHasBudget]),
-    ("shared-volume", &[Listed::VolumeSplitEvenly]),
-    ("changes-of-shards", &[Listed::LeftBehindStays]),
+    ("short-of-memory", &[Mutant::OnlyLeaderHasBudget]),
+    ("shared-volume", &[Mutant::VolumeSplitEvenly]),
+    ("changes-of-shards", &[Mutant::LeftBehindStays]),
     // Other faults excuse a change of the leader, which hides these.
-    ("evenly-distant", &[Listed::SlowWithoutComparison]),
-    ("distant-leader", &[Listed::UnfitNodePreferred]),
-    ("flapping-leader", &[Listed::FlappingNodePreferred]),
+    ("evenly-distant", &[Mutant::SlowWithoutComparison]),
+    ("distant-leader", &[Mutant::UnfitNodePreferred]),
+    ("flapping-leader", &[Mutant::FlappingNodePreferred]),
     // These need a lock that is held across a restart or a failover, while the clocks are wrong in a certain way.
-    ("locks-under-wrong-clocks", &[Listed::TimeFromReplayingState, Listed::ClocksAtEveryElection]),
-    ("one-wrong-clock", &[Listed::OwnClockBelieved]),
-    ("failovers-in-pauses", &[Listed::TimeCountsFromArrival]),
-    ("restart-after-a-correction", &[Listed::SmallCorrectionIgnored]),
+    ("locks-under-wrong-clocks", &[Mutant::TimeFromReplayingState, Mutant::ClocksAtEveryElection]),
+    ("one-wrong-clock", &[Mutant::OwnClockBelieved]),
+    ("failovers-in-pauses", &[Mutant::TimeCountsFromArrival]),
+    ("restart-after-a-correction", &[Mutant::SmallCorrectionIgnored]),
     // Random plans have too few groups for a shard to be uneven, and seldom a calm time in which nodes disagree.
-    ("even-growth", &[Listed::SpareReplicaCircles, Listed::OnlyNodesEven]),
-    ("even-in-zones", &[Listed::BalanceBeforeZones]),
-    ("placements-disagree", &[Listed::BalanceWithoutAgreement]),
+    ("even-growth", &[Mutant::SpareReplicaCircles, Mutant::OnlyNodesEven]),
+    ("even-in-zones", &[Mutant::BalanceBeforeZones]),
+    ("placements-disagree", &[Mutant::BalanceWithoutAgreement]),
     // Only a few plans in a hundred have one of these as their only fault.
-    ("leader-disk-pauses", &[Listed::LeaderWaitsForOwnDisk]),
-    ("narrow-leader-link", &[Listed::FullLinkExcusesLeader]),
-    ("evenly-narrow", &[Listed::IdleLinksCompared]),
+    ("leader-disk-pauses", &[Mutant::LeaderWaitsForOwnDisk]),
+    ("narrow-leader-link", &[Mutant::FullLinkExcusesLeader]),
+    ("evenly-narrow", &[Mutant::IdleLinksCompared]),
     // Random plans have no links that are this narrow, and run no scripts.
-    ("full-links", &[Listed::FullLinkIsSilence]),
-    ("silence-on-a-full-link", &[Listed::SilenceExcusedForEver]),
-    ("scripts", &[Listed::ScriptUnchecked, Listed::ScriptDrawsAgain, Listed::FailedScriptLogged]),
+    ("full-links", &[Mutant::FullLinkIsSilence]),
+    ("silence-on-a-full-link", &[Mutant::SilenceExcusedForEver]),
+    ("scripts", &[Mutant::ScriptUnchecked, Mutant::ScriptDrawsAgain, Mutant::FailedScriptLogged]),
 ];
 
 fn scenario_named(name: &str) -> &'static Scenario {
@@ -58,7 +58,7 @@ fn scenario_named(name: &str) -> &'static Scenario {
 }
 
 /// The scenario in which a mutant is sought; `None` for random plans.
-fn scenario_of(mutant: Listed) -> Option<&'static Scenario> {
+fn scenario_of(mutant: Mutant) -> Option<&'static Scenario> {
     let sought_in = SOUGHT_IN_SCENARIOS.iter().find(|(_, mutants)| mutants.contains(&mutant));
     sought_in.map(|(name, _)| scenario_named(name))
 }
@@ -79,9 +79,8 @@ pub struct Score {
 }
 
 /// Searches for one mutant from every start.
-#[doc(hidden)]
 #[must_use]
-pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
+pub fn search_for(mutant: Mutant, seeds_max: u64, jobs: usize) -> Score {
     activate(Some(mutant));
     let scenario = scenario_of(mutant);
     let mut needed = Vec::new();
@@ -106,9 +105,8 @@ pub fn search_for(mutant: Listed, seeds_max: u64, jobs: usize) -> Score {
 
 /// Searches for one mutant from one start after the other, until a seed catches it. If that seed fails without the
 /// mutant too, it proves nothing, and is returned with its violation.
-#[doc(hidden)]
 #[must_use]
-pub fn search_until_caught(mutant: Listed, seeds_max: u64, jobs: usize) -> (Score, Option<(u64, Violation)>) {
+pub fn search_until_caught(mutant: Mutant, seeds_max: u64, jobs: usize) -> (Score, Option<(u64, Violation)>) {
     let scenario = scenario_of(mutant);
     let mut score =
         Score { mutant: mutant.name(), origin: mutant.origin(), caught_by: Vec::new(), seeds_median: None, seeds: 0 };

@@ -14,16 +14,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
-use ringraft_engine::internal::{Layout, Save};
+use ringraft_engine::data_dir::Layout;
 use ringraft_engine::server::{AcceptedConnection, OutgoingBuffer, SenderId, ShardServer, To};
 use ringraft_engine::shard::Shard;
-use ringraft_engine::shard::board::NodeBoard;
+use ringraft_engine::shard::board::{NodeBoard, Save};
 use ringraft_engine::shard::introductions::Kept;
 use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_wal::DiskCompletion;
 
-use crate::disk::{Buffer, Directory, Medium, ProcessEnding, SimDisk};
+use crate::disk::{Directory, Medium, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::Trap;
 use crate::network::{Delivery, LinkId, Side};
@@ -104,7 +104,7 @@ pub(crate) struct SimNode {
     /// The node's last start could not write the logs for another number of shards.
     pub(crate) has_kept_shards: bool,
     /// The contents of the node's file `protocol.json`, once it has changed that file.
-    pub(crate) protocol: Option<ringraft_net::internal::OldestProtocol>,
+    pub(crate) protocol: Option<ringraft_net::wire::OldestProtocol>,
     /// The contents of the node's file `BUDGET`.
     pub(crate) budget_before: u64,
     /// The contents of the node's file `DRAINED`.
@@ -291,17 +291,17 @@ pub(crate) struct Process {
 
 impl Process {
     /// The shards that run.
-    pub(crate) fn shards(&self) -> impl Iterator<Item = &Shard<SimDisk>> {
+    pub(crate) fn shards(&self) -> impl Iterator<Item = &Shard> {
         self.hosts.iter().flatten().map(|host| host.server.shard())
     }
 
     /// One running shard.
-    pub(crate) fn shard(&self, shard: usize) -> Option<&Shard<SimDisk>> {
+    pub(crate) fn shard(&self, shard: usize) -> Option<&Shard> {
         Some(self.hosts.get(shard)?.as_ref()?.server.shard())
     }
 
     /// The shard of a group, if it runs.
-    pub(crate) fn shard_of(&self, group: u32) -> Option<&Shard<SimDisk>> {
+    pub(crate) fn shard_of(&self, group: u32) -> Option<&Shard> {
         self.shard(group as usize % self.hosts.len())
     }
 }
@@ -317,7 +317,7 @@ pub(crate) struct Housekeeping {
 
 /// One shard's executor.
 pub(crate) struct SimHost {
-    pub(crate) server: ShardServer<SimDisk, LinkId>,
+    pub(crate) server: ShardServer<LinkId>,
     pub(crate) turn_scheduled: bool,
     /// A tick came due while the process was paused.
     pub(crate) tick_missed: bool,
@@ -325,7 +325,7 @@ pub(crate) struct SimHost {
     pub(crate) alarm_us: Option<u64>,
     /// The server has deferred a client. Until it returns them, no client that [waits](InboundLink::is_deferred) is read.
     pub(crate) is_deferring: bool,
-    pub(crate) completions: Vec<DiskCompletion<Buffer>>,
+    pub(crate) completions: Vec<DiskCompletion>,
     pub(crate) accepted: BTreeMap<LinkId, InboundLink>,
     pub(crate) dialed: BTreeMap<LinkId, Dialed>,
     /// The writers of connections whose sockets were full.
@@ -342,7 +342,7 @@ pub(crate) struct Writer {
 }
 
 impl SimHost {
-    pub(crate) fn new(server: ShardServer<SimDisk, LinkId>) -> Self {
+    pub(crate) fn new(server: ShardServer<LinkId>) -> Self {
         Self {
             server,
             turn_scheduled: false,

@@ -7,10 +7,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use ringraft_engine::internal::Tuning;
 use ringraft_engine::limits::Limits;
-use ringraft_engine::ports::settings::LargeRound;
-use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::ports::settings::{LargeRound, SnapshotSettings};
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
@@ -203,7 +201,7 @@ impl RunPlan {
         plan.away_us = *random.pick(&[(5_000, 200_000), (20_000, 2_000_000), (20_000, 8_000_000)]);
         plan.turn_us = random.magnitude(5, 500);
         plan.commit_delay_max_us = *Random::stream(seed, "rounds").pick(&[0, 3_000, 3_000, 100_000]);
-        let all_large = LargeRound { requests: 1, bytes: 1 };
+        let all_large = LargeRound { bytes: 1 };
         plan.large_round = *Random::stream(seed, "large rounds").pick(&[LargeRound::default(), all_large]);
         plan.reply_bytes_max = *Random::stream(seed, "replies").pick(&[2 << 10, 256 << 10, 256 << 10]);
         plan.load = draw_load(random);
@@ -377,11 +375,9 @@ impl RunPlan {
         if self.seed.is_multiple_of(4) { 100 + node as u32 % 3 } else { 100 }
     }
 
-    /// The added settings of a node at this time. Leaders are balanced group by group in every third run.
-    pub(crate) fn tuning(&self, node: usize, at_us: u64) -> Tuning {
-        let places_evenly = self.places_evenly(node, at_us);
-        let script_time = Some(std::time::Duration::from_micros(50));
-        Tuning { spreads_leaders: self.seed.is_multiple_of(3), places_evenly, script_time, ..Tuning::default() }
+    /// Leaders are balanced group by group in every third run.
+    pub(crate) fn spreads_leaders(&self) -> bool {
+        self.seed.is_multiple_of(3)
     }
 
     /// A time in ticks of the nominal clock.
@@ -561,6 +557,6 @@ fn calm_snapshots() -> SnapshotSettings {
         write_bytes_per_tick: 64 << 10,
         send_bytes_per_tick: 64 << 10,
         streams_max: 2,
-        patience_ticks: 80,
+        timeout_ticks: 80,
     }
 }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_engine::metrics::counters::Counters;
+use ringraft_net::status_report::Counters;
 
 use crate::plan::Fault;
 

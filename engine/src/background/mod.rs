@@ -13,7 +13,7 @@
 //! requires is not divided. Copies, such as backups, run faster where clients leave room (`copies.rs`).
 //!
 //! Invariants:
-//! - A turn begins no slice after [`TURN_BYTES`], however many groups and keys there are.
+//! - A turn begins no slice after `TURN_BYTES`, however many groups and keys there are.
 //! - Nothing starves: kinds take turns, and so do the groups within a kind. Each kind is due at least once per tick,
 //!   or per as many ticks as shards share it.
 

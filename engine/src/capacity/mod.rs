@@ -14,8 +14,9 @@ pub(crate) mod memory;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 pub(crate) mod rules;
 
-use ringraft_net::internal::HealthReport;
+pub use self::disk::ShardFiles;
 use ringraft_net::wire;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::NodeId;
 
 use self::disk::DiskLimits;

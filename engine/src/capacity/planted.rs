@@ -3,8 +3,8 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
-use ringraft_net::internal::{HealthReport, StateSize};
+use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::wire::{HealthReport, StateSize};
 use ringraft_raft::NodeId;
 
 pub(crate) use self::sound::SpaceClaim;

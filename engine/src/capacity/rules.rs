@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use ringraft_net::internal::{HealthReport, StateSize};
+use ringraft_net::wire::{HealthReport, StateSize};
 use ringraft_raft::NodeId;
 
 use crate::state_machine::Growth;

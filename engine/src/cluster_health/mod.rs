@@ -8,14 +8,16 @@
 
 mod moves;
 mod resharding;
+mod summary;
 mod survival;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::internal::{ReplicaReport, ShardReport};
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
+use serde::{Deserialize, Serialize};
 
 pub use self::resharding::Resharding;
 pub(crate) use self::survival::spare_voters;
@@ -28,12 +30,21 @@ const NAMED_MAX: usize = 4;
 const CRASH_LOOP_MIN: u32 = 3;
 
 /// The result of one poll.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ClusterReport {
     /// The shards that have answered.
     pub shards: Vec<ShardReport>,
-    /// The address and the error of each shard that has not answered.
-    pub silent: Vec<(String, String)>,
+    /// The shards that have not answered.
+    pub unreachable: Vec<Unreachable>,
+}
+
+/// A shard that did not answer.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unreachable {
+    /// The address of the shard.
+    pub address: String,
+    /// The error message.
+    pub error: String,
 }
 
 /// The replicas of one group and their shards, by node.
@@ -65,7 +76,9 @@ impl ClusterReport {
         problems.extend(change.iter().filter(|change| !is_next(change)).map(Resharding::to_string));
         let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
         for group in 0..topology.groups {
-            for problem in of_group(&self.replicas(group), before.get(&group).copied(), without, change.as_ref()) {
+            for problem in
+                of_group(&self.replicas_by_node(group), before.get(&group).copied(), without, change.as_ref())
+            {
                 groups.entry(problem).or_default().push(group);
             }
         }
@@ -77,7 +90,7 @@ impl ClusterReport {
     /// up the restart of a node, and that restart may be their remedy.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let is_full = |shard: &ShardReport| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0));
+        let is_full = |shard: &ShardReport| shard.room.memory_room_bytes == Some(0);
         let refusals = self.nodes_where(is_full).into_iter().filter_map(|node| self.write_refusal(node));
 
         let crash_loops = self.crashing_nodes().into_iter().map(|(node, crashes)| {
@@ -96,11 +109,10 @@ impl ClusterReport {
         crashing.map(|shard| (shard.node, shard.recent_crashes)).collect()
     }
 
-    /// The replication factor in the newest topology; `None` if no node that answers is new enough to report it.
+    /// The replication factor in the newest topology; `None` if no node answers.
     #[must_use]
     pub fn replication_factor(&self) -> Option<u32> {
-        let reported = self.shards.iter().filter_map(|shard| Some((shard.topology_epoch, shard.replication_factor?)));
-        reported.max().map(|(_, factor)| factor)
+        self.newest_shard().map(|shard| shard.replication_factor)
     }
 
     /// A shard with the newest topology.
@@ -149,11 +161,7 @@ impl ClusterReport {
         named.collect::<BTreeSet<_>>().len() <= 1
     }
 
-    fn nodes_where(&self, holds: impl Fn(&ShardReport) -> bool) -> BTreeSet<u64> {
-        self.shards.iter().filter(|shard| holds(shard)).map(|shard| shard.node).collect()
-    }
-
-    fn replicas(&self, group: u32) -> Replicas<'_> {
+    fn replicas_by_node(&self, group: u32) -> Replicas<'_> {
         let all = self.shards.iter().flat_map(|shard| shard.groups.iter().map(move |replica| (shard, replica)));
         all.filter(|(_, replica)| replica.group == group).map(|found| (found.0.node, found)).collect()
     }
@@ -172,7 +180,7 @@ impl ClusterReport {
     fn of_nodes(&self, topology: &Topology, without: Option<u64>) -> Vec<String> {
         let mut problems = Vec::new();
         let counts = |node: &u64| Some(*node) != without;
-        for (address, error) in &self.silent {
+        for Unreachable { address, error } in &self.unreachable {
             let node = topology.nodes.iter().find(|node| node.addresses.contains(address)).map(|node| node.node);
             if node.as_ref().is_none_or(counts) {
                 let name = node.map_or_else(|| address.clone(), |node| format!("node {node}"));

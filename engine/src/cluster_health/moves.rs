@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::internal::{OutlookReport, ReplicaReport, ShardReport};
+use ringraft_net::status_report::{OutlookReport, ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 use super::{ClusterReport, named, serving_leader};
@@ -16,20 +16,14 @@ use super::{ClusterReport, named, serving_leader};
 /// The kinds of background work that bring a group's data to another node.
 const COPYING_TASKS: [&str; 2] = ["sending_snapshots", "loading_snapshots"];
 
-/// The placement of a node whose release does not have that setting.
-const PLACEMENT_OF_OLD_NODES: &str = "ring";
-
 impl ClusterReport {
-    /// What the controller still has to do. `None` if group 0 has no leader, or one that has not planned yet or is too old.
+    /// What the controller still has to do. `None` if group 0 has no leader, or one that has not planned yet.
     #[must_use]
     pub fn outlook(&self) -> Option<&OutlookReport> {
         self.controller()?.outlook.as_ref()
     }
 
     /// The reasons why the cluster is not settled, one sentence each: its moves, and its [`Self::problems`].
-    ///
-    /// Without an [outlook](Self::outlook), an empty list does not prove that no move is to come. Then the list must stay
-    /// empty, and the epoch the same, for a few plans.
     #[must_use]
     pub fn unsettled(&self, topology: &Topology, before: &BTreeMap<u32, u64>) -> Vec<String> {
         let mut reasons: Vec<String> =
@@ -48,7 +42,7 @@ impl ClusterReport {
     /// How many groups are moving and how many will follow, as a sentence; `None` if there are none.
     #[must_use]
     pub fn moves(&self) -> Option<String> {
-        let moving = self.leaders().filter(|leader| is_moving(leader) && !lacks_room(leader)).count() as u64;
+        let moving = self.leading_replicas().filter(|leader| is_moving(leader) && !lacks_room(leader)).count() as u64;
 
         // A plan that has led to a newer topology counts the groups which it has started as waiting.
         let waiting = self.outlook().map_or(0, |outlook| {
@@ -68,14 +62,14 @@ impl ClusterReport {
     #[must_use]
     pub fn groups_held_back(&self) -> u64 {
         let unplanned = self.outlook().map_or(0, |outlook| outlook.groups_held_back);
-        u64::from(unplanned) + self.leaders().filter(|leader| lacks_room(leader)).count() as u64
+        u64::from(unplanned) + self.leading_replicas().filter(|leader| lacks_room(leader)).count() as u64
     }
 
     /// Whether moves are held back because a node is short of memory or disk space.
     #[must_use]
     pub fn lacks_room_for_moves(&self) -> bool {
         let is_unplanned = |outlook: &OutlookReport| outlook.groups_held_back > 0 && !outlook.short_nodes.is_empty();
-        self.outlook().is_some_and(is_unplanned) || self.leaders().any(lacks_room)
+        self.outlook().is_some_and(is_unplanned) || self.leading_replicas().any(lacks_room)
     }
 
     /// The groups that should move but cannot, as a sentence with the cause and the remedy; `None` if there are none.
@@ -101,10 +95,10 @@ impl ClusterReport {
         }
 
         // Without a cause of its own, the disagreement is the cause. It has its own sentence.
-        if self.silent.is_empty() && self.placement_disagreement().is_some() {
+        if self.unreachable.is_empty() && self.placement_disagreement().is_some() {
             return None;
         }
-        let cause = if self.silent.is_empty() { "has too little room or cannot be reached" } else { "is down" };
+        let cause = if self.unreachable.is_empty() { "has too little room or cannot be reached" } else { "is down" };
         Some(format!("{groups} cannot move while a node {cause}"))
     }
 
@@ -133,7 +127,7 @@ impl ClusterReport {
     /// A node that is silent is no such cause, because it may be starting.
     #[must_use]
     pub fn is_held_back(&self) -> bool {
-        let is_blocked = self.groups_held_back() > 0 && self.silent.is_empty();
+        let is_blocked = self.groups_held_back() > 0 && self.unreachable.is_empty();
         let needs_operator = self.shards.iter().any(|shard| shard.needs_operator);
         is_blocked || needs_operator || self.lacks_room_for_moves() || self.placement_disagreement().is_some()
     }
@@ -168,11 +162,11 @@ impl ClusterReport {
 
     /// The shard that leads group 0.
     fn controller(&self) -> Option<&ShardReport> {
-        serving_leader(&self.replicas(0)).map(|(shard, _)| shard)
+        serving_leader(&self.replicas_by_node(0)).map(|(shard, _)| shard)
     }
 
     /// The serving leader of each group that has one.
-    fn leaders(&self) -> impl Iterator<Item = &ReplicaReport> {
+    fn leading_replicas(&self) -> impl Iterator<Item = &ReplicaReport> {
         self.replicas_by_group().into_values().filter_map(|replicas| Some(serving_leader(&replicas)?.1))
     }
 
@@ -180,7 +174,7 @@ impl ClusterReport {
     fn placements(&self) -> BTreeMap<&str, BTreeSet<u64>> {
         let mut placements: BTreeMap<&str, BTreeSet<u64>> = BTreeMap::new();
         for shard in self.shards.iter().filter(|shard| shard.shard == 0) {
-            let placement = shard.placement.as_deref().unwrap_or(PLACEMENT_OF_OLD_NODES);
+            let placement = shard.placement.as_str();
             placements.entry(placement).or_default().insert(shard.node);
         }
         placements
@@ -203,9 +197,8 @@ impl ClusterReport {
             return Some(format!("node {} does not have the newest topology yet", shard.node));
         }
 
-        // A release without the setting has no outlook either, so there is none to wait for.
         let controller = self.controller()?;
-        let placement = controller.placement.as_ref()?;
+        let placement = &controller.placement;
 
         let is_current = |outlook: &OutlookReport| {
             outlook.epoch == epoch && outlook.placement.as_ref() == Some(placement) && outlook.groups_moving == 0

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use ringraft_net::internal::ShardReport;
+use ringraft_net::status_report::ShardReport;
 
 use super::ClusterReport;
 
@@ -34,7 +34,7 @@ impl Resharding {
         let shards = newest.next_shards.or(own(newest))?;
         let has_them = |shard: &&ShardReport| own(shard).is_none_or(|own| own == shards);
         let unchanged = || firsts().filter(|shard| !has_them(shard));
-        let is_unaware = |shard: &&ShardReport| shard.shards_at_next_start.or(shard.next_shards) != Some(shards);
+        let is_unaware = |shard: &&ShardReport| shard.shards_at_next_start != shards;
         let is_asking = |shard: &ShardReport| shard.repair.as_ref().is_some_and(|repair| repair.stage == "asking");
         let change = Self {
             shards,
@@ -42,7 +42,7 @@ impl Resharding {
             unchanged: unchanged().map(|shard| shard.node).collect(),
             unaware: unchanged().filter(is_unaware).map(|shard| shard.node).collect(),
             has_ended: newest.next_shards.is_none(),
-            is_degraded: !cluster.silent.is_empty() || cluster.shards.iter().any(is_asking),
+            is_degraded: !cluster.unreachable.is_empty() || cluster.shards.iter().any(is_asking),
         };
         let is_under_way = !change.has_ended || !change.unchanged.is_empty();
         Some(change).filter(|_| is_under_way && cluster.is_one_cluster())
@@ -62,7 +62,7 @@ impl fmt::Display for Resharding {
             return write!(
                 formatter,
                 "node {node} is cut off, because the cluster has {shards} shard(s) and it has another number. It restarts by \
-                 itself to follow. If this lasts, fix the error in its log, or upgrade it from 0.1.1, and restart it"
+                 itself to follow. If this lasts, fix the error in its log, and restart it"
             );
         }
         let all = changed.len() + unchanged.len();

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::internal::{ReplicaReport, ShardReport};
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 use super::{ClusterReport, Replicas, missing_link, serving_leader};

@@ -1,7 +1,9 @@
 //! The failures that a cluster survives, and the reasons why it has not settled.
 
+mod stops;
+
 use proptest::prelude::*;
-use ringraft_net::internal::{OutlookReport, RepairProgress, TargetReport};
+use ringraft_net::status_report::{OutlookReport, RepairProgress, TargetReport};
 
 use super::*;
 
@@ -32,12 +34,12 @@ fn cluster(nodes: u64, groups: &[&[u64]]) -> ClusterReport {
             topology_epoch: EPOCH,
             groups: own.map(|(group, voters)| replica(node, group, voters)).collect(),
             peers_connected: (1..=nodes).filter(|peer| *peer != node).collect(),
-            placement: Some(String::from("even")),
+            placement: String::from("even"),
             outlook: (node == groups[0][0]).then(|| outlook.clone()),
             ..ShardReport::default()
         }
     };
-    ClusterReport { shards: (1..=nodes).map(shard).collect(), silent: Vec::new() }
+    ClusterReport { shards: (1..=nodes).map(shard).collect(), unreachable: Vec::new() }
 }
 
 fn topology(groups: u32) -> Topology {
@@ -219,14 +221,10 @@ fn only_a_plan_from_the_newest_topology_and_settings_proves_that_nothing_is_to_c
 }
 
 #[test]
-fn an_old_leader_is_not_asked_for_an_outlook_and_places_by_the_ring() {
+fn nodes_that_disagree_on_the_placement_are_named() {
     let mut report = cluster(3, &[&[1, 2, 3]]);
-    report.shards[0].outlook = None;
-    report.shards[0].placement = None;
+    report.shards[0].placement = String::from("ring");
     assert!(unsettled(&report).contains("it is `even` on nodes 2, 3, and `ring` on node 1. Give"), "{report:?}");
-
-    report.shards[1..].iter_mut().for_each(|shard| shard.placement = Some(String::from("ring")));
-    assert_eq!((unsettled(&report).as_str(), report.outlook()), ("", None));
 }
 
 #[test]
@@ -249,7 +247,7 @@ fn moves_that_are_held_back_name_their_cause() {
     assert!(report.is_held_back());
 
     outlook_of(&mut report).short_nodes.clear();
-    report.silent.push((String::from("db4:7100"), String::from("refused")));
+    report.unreachable.push(Unreachable { address: String::from("db4:7100"), error: String::from("refused") });
     assert_eq!(report.held_moves().unwrap(), "2 groups cannot move while a node is down");
     assert!(!report.is_held_back(), "that node may be starting");
 

@@ -33,7 +33,6 @@ impl ValidNodeConfig {
     }
 
     /// What is wrong with the files that [`Self::tls_keys`] has loaded, although a node starts with them.
-    #[doc(hidden)]
     #[must_use]
     pub fn tls_warnings(&self, keys: &Keys) -> Vec<String> {
         let path = self.tls_certificate.as_deref().unwrap_or(Path::new("")).display();

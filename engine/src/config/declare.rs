@@ -165,15 +165,6 @@ macro_rules! is_reloaded {
     };
 }
 
-/// The settings of two lists, one after the other.
-pub(super) const fn joined<const COUNT: usize>(first: &[SettingInfo], second: &[SettingInfo]) -> [SettingInfo; COUNT] {
-    let mut all = [first[0]; COUNT];
-    let (front, back) = all.split_at_mut(first.len());
-    front.copy_from_slice(first);
-    back.copy_from_slice(second);
-    all
-}
-
 /// Declares a struct with a field for each setting, and their list as its `SETTINGS`.
 ///
 /// `numbers`: `name: type = default, lowest..=highest, "unit", "ENVIRONMENT", shared or own;`
@@ -234,7 +225,7 @@ macro_rules! settings {
                 Ok(())
             }
 
-            /// Each of these settings and its value, in the order of [`SETTINGS`](crate::config::SETTINGS).
+            /// Every setting and its value, in the order of [`SETTINGS`](crate::config::SETTINGS).
             #[must_use]
             pub fn values(&self) -> Vec<(&'static str, String)> {
                 vec![

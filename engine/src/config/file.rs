@@ -8,7 +8,7 @@ use std::fmt::{self, Write as _};
 use std::io;
 use std::path::{self, Path};
 
-use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{VALUE_CHARS_MAX, excerpt};
 use ringraft_net::text::explained;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Map, Value};
@@ -132,7 +132,7 @@ const DERIVED: &str = "groups";
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
 pub fn default_file(format: Format) -> String {
-    let (values, required) = (Resolved::default().values(), NodeConfig::default().missing());
+    let (values, required) = (NodeConfig::default().values(), NodeConfig::default().missing());
     if format == Format::Json {
         let table: Map<String, Value> = values
             .into_iter()
@@ -172,7 +172,7 @@ pub fn default_file(format: Format) -> String {
 pub fn complete_file(resolved: &Resolved) -> io::Result<String> {
     let mut text =
         String::from("# Configuration of a ringraft node. `ringraft config default` explains all settings.\n");
-    for (info, (key, value)) in SETTINGS.iter().zip(resolved.values()) {
+    for (info, (key, value)) in SETTINGS.iter().zip(resolved.config.values()) {
         if !resolved.is_set(key) {
             continue;
         }

@@ -12,7 +12,7 @@
 
 use std::path::Path;
 
-use ringraft_net::internal::shell_word;
+use ringraft_net::excerpt::shell_word;
 use serde_json::{Map, Value};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -84,7 +84,7 @@ fn peers(resolved: &mut Resolved, text: &str, id: u64) -> Result<String, String>
     let listen = resolved.config.listen.clone();
     if named == 0 {
         let own = usize::try_from(id).ok().and_then(|id| parts.get(id.checked_sub(1)?));
-        let port = |text: &str| text.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());
+        let port = |text: &str| Address::read(&with_host(text)).ok().map(|address| address.port);
         if listen.is_some_and(|listen| own.and_then(|own| port(own)) != Some(listen.port)) {
             return Err(format!(
                 "the list has no ids, so nodes are numbered by their position, but position {id} is not this node's: write \
@@ -332,7 +332,7 @@ impl ForeignFlags {
         let (host, port) = (if is_local { "127.0.0.1" } else { "THIS_HOST" }, self.raft_port.unwrap_or(7_100));
         let (mut own, mut of_node) = (format!("--seed {} --address {host}:{port}", shell_word(seed)), String::new());
         let is_flag = |key: &str| resolved.origins.get(key).is_some_and(|origin| origin.starts_with("--"));
-        let given = resolved.values().into_iter().filter(|(key, _)| is_flag(key));
+        let given = resolved.config.values().into_iter().filter(|(key, _)| is_flag(key));
         let data_dir = (!is_flag("data_dir")).then(|| ("data_dir", format!("data-{port}")));
         for (key, value) in given.chain(data_dir).chain(self.port.map(|port| ("grpc_address", format!(":{port}")))) {
             let flags = if matches!(key, "id" | "data_dir") { &mut own } else { &mut of_node };

@@ -66,14 +66,8 @@ impl NodeArgs {
         let id = self.settings.get("id").map(str::to_owned).or_else(|| environment(foreign::NODE_ID));
         let id = id.as_deref().and_then(values::node_number);
         if let Some(path) = &self.config {
-            let (text, guessed) = text::read_with_guess(path, text::FILE_BYTES_MAX)
+            let text = text::read(path, text::FILE_BYTES_MAX)
                 .map_err(|error| NodeConfigError::File { path: path.clone(), problem: error.to_string() })?;
-            if let Some(line) = guessed {
-                let path = path.display();
-                resolved.warn(format!(
-                    "{path}: line {line} is not UTF-8, and is read as Windows-1252: save the file as UTF-8"
-                ));
-            }
             resolved.take_file(path, &text, id)?;
         }
         let id = id.or(Some(resolved.config.id).filter(|id| *id != 0));
@@ -86,7 +80,7 @@ impl NodeArgs {
             };
             resolved.set(info.key, value, &origin)?;
         }
-        self.documents.take(&mut resolved)?;
+        self.foreign.take(&mut resolved)?;
         if resolved.has_foreign_peers() || self.settings.get("peers").is_some() {
             foreign::derive_cluster_id(&mut resolved)?;
         }
@@ -118,13 +112,13 @@ impl NodeArgs {
     /// See [`NodeArgs::load`].
     pub fn load_within(&self, open_files: u64) -> Result<(ValidNodeConfig, Vec<String>), NodeConfigError> {
         let mut resolved = self.resolve()?;
-        let asked = resolved.values();
+        let asked = resolved.config.values();
         resolved.config.keep_within_memory(resolved.config.memory_budget_bytes());
         let lowered = resolved.config.keep_within(open_files);
         resolved.warnings.extend(lowered);
         resolved.warnings.extend(resolved.config.budget_warning());
         let mut config = resolved.validate()?;
-        config.2 = asked;
+        config.1 = asked;
         Ok((config, resolved.warnings))
     }
 }

@@ -6,16 +6,17 @@
 //! - The cluster digest covers the values that all nodes must share: the `shared` settings and the node ids.
 //! - Settings marked `reload` can change while the node runs. All others need a restart.
 //!
-//! The list in this file is frozen: a new setting goes into `local.rs`.
+//! The names and the order of the `shared` settings are a format: the handshake hashes them, so one more, or another
+//! order, keeps two releases from linking.
 //! This module writes no files. The data directory is managed by `identity.rs`.
 
 mod certificates;
+mod choices;
 mod declare;
 mod descriptors;
 mod file;
 mod foreign;
 mod load;
-pub(crate) mod local;
 pub(crate) mod memory;
 mod resolved;
 mod stored;
@@ -26,22 +27,22 @@ mod yaml;
 use std::fmt::Display;
 use std::path::PathBuf;
 
+pub use choices::IoBackend;
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
 pub use foreign::ForeignFlags;
-use local::LocalSettings;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
-use values::SettingText;
 pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, Repair, ServiceName, Switch};
+use values::{SettingText, Zone};
 
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
 use crate::address::Address;
-pub use crate::compat::DocumentFlags;
+use crate::topology::Placement;
 
 /// The settings of a node as flags and environment variables; the configuration file has the same keys.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -64,19 +65,14 @@ pub struct NodeArgs {
     pub settings: GivenSettings,
     /// Flags of other programs that stand for several settings.
     #[command(flatten)]
-    pub documents: ForeignFlags,
+    pub foreign: ForeignFlags,
 }
 
-/// Every setting but `config` and `init`: first those of [`NodeConfig`], then the added ones.
-pub const SETTINGS: &[SettingInfo] = &declare::joined::<{ NodeConfig::SETTINGS.len() + LocalSettings::SETTINGS.len() }>(
-    NodeConfig::SETTINGS,
-    LocalSettings::SETTINGS,
-);
+/// Every setting but `config` and `init`.
+pub const SETTINGS: &[SettingInfo] = NodeConfig::SETTINGS;
 
 settings! {
     /// The settings of a node, typed, not yet checked; see [`NodeConfig::validate`].
-    ///
-    /// It gets no new fields. Later settings are read from files, flags and variables, and stand in [`Resolved`].
     pub struct NodeConfig {
         /// Create the node in empty directories.
         init: bool,
@@ -238,6 +234,18 @@ settings! {
         http_request_timeout_ms: u64 = 5_000, 10..=3_600_000, "milliseconds", "RINGRAFT_HTTP_REQUEST_TIMEOUT_MS", own;
         /// Time between two comparisons of the replicas' state hashes.
         digest_ms: u64 = 1_000, 10..=3_600_000, "milliseconds", "RINGRAFT_DIGEST_MS", own + reload;
+        /// The Redis command KEYS is refused if it would have to look at more keys than this. The shard serves no other
+        /// request during the scan.
+        redis_keys_max: u32 = 100_000, 0..=100_000, "keys", "RINGRAFT_REDIS_KEYS_MAX", own + reload;
+        /// After SIGTERM or SIGINT, the node keeps serving for this long while /readyz returns 503. Give a load
+        /// balancer the time that it needs to notice.
+        stop_delay_ms: u64 = 0, 0..=30_000, "ms", "RINGRAFT_STOP_DELAY_MS", own;
+        /// Speed of backups, and of snapshots for other nodes, while clients keep the node busy or its writes are slow.
+        /// It is in bytes per second, for the whole node. Under a lighter load these copies speed up by themselves.
+        copy_bytes_per_second_min: u64 = 67_108_864, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MIN", own + reload;
+        /// Speed up to which those copies rise beside a light load, in bytes per second for the whole node. A node
+        /// without clients obeys only snapshot_send_bytes_per_second and snapshot_write_bytes_per_second.
+        copy_bytes_per_second_max: u64 = 1_073_741_824, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MAX", own + reload;
     }
     texts {
         /// Id of the cluster. Create one with `openssl rand -hex 16`. If you leave it out, it is derived from the
@@ -311,6 +319,21 @@ settings! {
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;
         /// How much the node logs to standard error.
         log_level: LogLevel = "info", "off, error, warn, info, debug or trace", "RINGRAFT_LOG_LEVEL", own + reload;
+        /// How leaders are distributed. off: if possible, one node leads all groups of a shard, which needs the least
+        /// CPU in total. on: all nodes lead equally many groups, which takes load off a saturated core. Give all nodes
+        /// the same value, because the cluster uses the value of the leader of group 0.
+        spread_leaders: Switch = "off", "off or on", "RINGRAFT_SPREAD_LEADERS", own + reload;
+        /// How groups are spread over the nodes. ring: by a hash ring, or by the zones. even: the groups of each shard
+        /// are spread evenly, so that more nodes relieve the busiest core and the fullest node. Groups move for balance
+        /// only while all running nodes have the same value.
+        placement: Placement = "ring", "ring or even", "RINGRAFT_PLACEMENT", own + reload;
+        /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow
+        /// that. Zones take effect once every node has one.
+        zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;
+        /// How the shards do network and file I/O. io_uring: the node does not start without it. epoll: a slower
+        /// fallback with the same guarantees and files. auto: io_uring, or epoll if the machine does not allow io_uring
+        /// or has no direct I/O.
+        io_backend: IoBackend = "auto", "auto, io_uring or epoll", "RINGRAFT_IO_BACKEND", own;
     }
 }
 

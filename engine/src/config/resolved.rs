@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
-use super::local::LocalSettings;
 use super::{NodeConfig, NodeConfigError, Switch, values};
 use crate::address::Address;
 
@@ -15,10 +14,8 @@ pub(super) type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// A configuration that is not yet validated, with the origins of its values.
 #[derive(Clone, Debug, Default)]
 pub struct Resolved {
-    /// The values of the settings that [`NodeConfig`] has a field for. [`Resolved::values`] has all.
+    /// The values.
     pub config: NodeConfig,
-    /// The values of the others.
-    pub(super) local: LocalSettings,
     /// The origin of each non-default value: a flag, an environment variable, a file, or another setting.
     pub origins: BTreeMap<&'static str, String>,
     /// Warnings for the operator about settings that do not take effect as given.
@@ -30,18 +27,6 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    /// Every setting and its value, in the order of [`SETTINGS`](super::SETTINGS).
-    #[must_use]
-    pub fn values(&self) -> Vec<(&'static str, String)> {
-        [self.config.values(), self.local.values()].concat()
-    }
-
-    /// Reads one value; the error says what is wrong with it.
-    pub(super) fn assign(&mut self, key: &str, text: &str) -> Result<(), String> {
-        let is_local = LocalSettings::SETTINGS.iter().any(|info| info.key == key);
-        if is_local { self.local.assign(key, text) } else { self.config.assign(key, text) }
-    }
-
     /// Sets one setting.
     pub(super) fn set(&mut self, key: &str, value: &str, origin: &str) -> Result<(), NodeConfigError> {
         let info = super::info(key);
@@ -60,7 +45,7 @@ impl Resolved {
         } else if let Some(number) = values::node_number(value).filter(|_| key == "id") {
             text = number.to_string();
         }
-        let assigned = self.assign(info.key, &text);
+        let assigned = self.config.assign(info.key, &text);
         assigned.map_err(|problem| NodeConfigError::value(info.key, value, origin, problem))?;
         self.origins.insert(info.key, origin.to_owned());
         Ok(())

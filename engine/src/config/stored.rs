@@ -16,7 +16,6 @@ use crate::topology::Topology;
 
 impl NodeConfig {
     /// Where the files of the node are.
-    #[doc(hidden)]
     #[must_use]
     pub fn layout(&self) -> Layout {
         Layout::new(&self.data_dir, self.wal_dir.as_deref())

@@ -45,8 +45,8 @@ fn defaults_are_within_their_bounds_and_environment_names_follow_the_keys() {
         assert_eq!(info.environment, format!("RINGRAFT_{}", info.key.to_uppercase()));
         assert!(info.text.trim().ends_with('.'), "{}", info.key);
         let mut resolved = Resolved::default();
-        resolved.assign(info.key, info.default).unwrap_or_else(|problem| panic!("{}: {problem}", info.key));
-        assert_eq!(resolved.values(), Resolved::default().values(), "{}", info.key);
+        resolved.config.assign(info.key, info.default).unwrap_or_else(|problem| panic!("{}: {problem}", info.key));
+        assert_eq!(resolved.config.values(), NodeConfig::default().values(), "{}", info.key);
     }
 }
 
@@ -183,6 +183,16 @@ fn addresses_follow_shards_and_listen() {
     let groups: Vec<u32> = config.groups_of_shard(1).map(|group| group.0).collect();
     assert_eq!(groups, [1, 3]);
     assert_eq!(loaded(&with_required(&[])).listen_address(0), "127.0.0.1:7100");
+}
+
+/// The handshake hashes them in this order, so a node of the newest release refuses any other list.
+#[test]
+fn the_shared_settings_are_golden() {
+    let keys: Vec<&str> = loaded(&with_required(&[])).shared_values().into_iter().map(|(key, _)| key).collect();
+    assert_eq!(
+        keys.join(" "),
+        "cluster_id groups replication_factor shards key_bytes_max value_bytes_max request_bytes_max operations_max sessions_max session_window_max sessions_bytes_max slots nodes"
+    );
 }
 
 #[test]
@@ -372,15 +382,18 @@ fn a_file_means_the_same_however_it_was_saved_and_named() {
         ("node.json", "{\n\"id\": 7,\n\"data_dir\": \"/für\",\n\"lease_reads\": \"on\"\n}\n"),
     ] {
         let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-        let latin1: Vec<u8> = text.chars().map(|character| character as u8).collect();
         let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        let unmarked = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-        for bytes in [windows.into_bytes(), text.replace('\n', "\r").into_bytes(), utf16, unmarked, latin1.clone()] {
+        for bytes in [windows.into_bytes(), text.replace('\n', "\r").into_bytes(), utf16] {
             for name in [name.to_owned(), name.to_uppercase(), format!("{name}.txt")] {
-                let read = read_file(&name, &bytes).unwrap();
-                assert_eq!(read.config, expected, "{name}");
-                assert_eq!(read.warnings.concat().contains("is read as Windows-1252"), bytes == latin1);
+                assert_eq!(read_file(&name, &bytes).unwrap().config, expected, "{name}");
             }
+        }
+
+        let latin1: Vec<u8> = text.chars().map(|character| character as u8).collect();
+        let unmarked = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for bytes in [latin1, unmarked] {
+            let said = read_file(name, &bytes).map(drop).unwrap_err();
+            assert!(said.contains(": line ") && said.contains("save the file as UTF-8"), "{said}");
         }
     }
 }
@@ -465,11 +478,9 @@ fn a_message_quotes_little_and_only_as_text() {
 }
 
 #[test]
-fn a_local_setting_is_read_shown_and_handed_on_like_the_others() {
-    assert_eq!(loaded(&with_required(&[])).tuning(), crate::ports::settings::Tuning::default());
+fn a_setting_is_read_shown_and_handed_on() {
     let config = loaded(&with_required(&["--redis-keys-max=7"]));
-    assert_eq!(config.tuning().redis_keys_max, 7);
-    assert_eq!(config.with(NodeConfig { groups: 9, ..NodeConfig::clone(&config) }).unwrap().local(), config.local());
+    assert_eq!(config.live().redis_keys_max, 7);
     assert!(
         complete_file(&read_file("a.yaml", b"redis_keys_max: 8").unwrap()).unwrap().contains("redis_keys_max = 8\n")
     );
@@ -479,7 +490,7 @@ fn a_local_setting_is_read_shown_and_handed_on_like_the_others() {
 #[test]
 fn the_bounds_of_copies_are_handed_on_and_must_be_in_order() {
     let config = loaded(&with_required(&["--copy-bytes-per-second-min=100MiB", "--copy-bytes-per-second-max=2GiB"]));
-    let copies = config.tuning().copies;
+    let copies = config.live().copies;
     assert_eq!((copies.bytes_per_second_min, copies.bytes_per_second_max), (100 << 20, 2 << 30));
 
     let said = error(&["--copy-bytes-per-second-max=32MiB"]);

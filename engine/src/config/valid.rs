@@ -11,13 +11,12 @@ use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::local::LocalSettings;
 use super::memory::BUDGET_BYTES_MIN;
 use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, Switch};
 use crate::address::Address;
 use crate::background::CopyLimits;
 use crate::limits::Limits;
-use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings, Tuning};
+use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use crate::shard::board::{Reloaded, Services};
 use crate::shard::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
 use crate::snapshot::ChunkBytes;
@@ -39,7 +38,6 @@ const RECORD_OVERHEAD_BYTES: usize = 4096;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidNodeConfig(
     NodeConfig,
-    LocalSettings,
     /// The values that were asked for, if some may have been lowered to fit the machine.
     pub(super) Vec<(&'static str, String)>,
 );
@@ -72,29 +70,16 @@ impl NodeConfig {
         }
     }
 
-    /// Checks every bound and every relation between settings. Those that have no field here get their defaults;
-    /// [`Resolved::validate`] keeps them.
+    /// Checks every bound and every relation between settings.
     ///
     /// # Errors
     /// The first violation, with its remedy.
     pub fn validate(self) -> Result<ValidNodeConfig, NodeConfigError> {
-        self.validate_with(LocalSettings::default())
-    }
-
-    fn validate_with(self, local: LocalSettings) -> Result<ValidNodeConfig, NodeConfigError> {
         self.check_bounds()?;
-        local.check_bounds()?;
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
-        let (copy_min, copy_max) = (local.copy_bytes_per_second_min, local.copy_bytes_per_second_max);
-        relation(copy_min <= copy_max, || {
-            format!(
-                "copy_bytes_per_second_min = {copy_min} is above copy_bytes_per_second_max = {copy_max}: lower the \
-                 first or raise the second"
-            )
-        })?;
-        let config = ValidNodeConfig(self, local, Vec::new());
+        let config = ValidNodeConfig(self, Vec::new());
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
             String::from(
@@ -177,7 +162,6 @@ impl NodeConfig {
     }
 
     /// Whether shard 0 listens for the gateway too. With TLS it could not tell their clients apart by the first bytes.
-    #[doc(hidden)]
     #[must_use]
     pub fn shares_port(&self) -> bool {
         let spelled = |address: &Address| (address.host.replace("localhost", "127.0.0.1"), address.port);
@@ -239,6 +223,13 @@ impl NodeConfig {
                 self.memory_bytes_max
             )
         })?;
+        let (copy_min, copy_max) = (self.copy_bytes_per_second_min, self.copy_bytes_per_second_max);
+        relation(copy_min <= copy_max, || {
+            format!(
+                "copy_bytes_per_second_min = {copy_min} is above copy_bytes_per_second_max = {copy_max}: lower the \
+                 first or raise the second"
+            )
+        })?;
         relation(self.io_ring_depth.is_power_of_two(), || {
             format!("io_ring_depth = {} is not a power of two", self.io_ring_depth)
         })?;
@@ -277,7 +268,7 @@ impl Resolved {
     /// # Errors
     /// The first violation, with its remedy.
     pub fn validate(&self) -> Result<ValidNodeConfig, NodeConfigError> {
-        self.config.clone().validate_with(self.local.clone())
+        self.config.clone().validate()
     }
 
     /// Checks values and relations. Missing settings get placeholders, because flags may supply them later.
@@ -299,24 +290,11 @@ impl Resolved {
                 .assign(key, &value)
                 .map_err(|problem| NodeConfigError::value(super::info(key).key, &value, "check", problem))?;
         }
-        config.validate_with(self.local.clone()).map(drop)
+        config.validate().map(drop)
     }
 }
 
 impl ValidNodeConfig {
-    /// The settings that [`NodeConfig`] has no field for.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn local(&self) -> &LocalSettings {
-        &self.1
-    }
-
-    /// This configuration with other values for the fields of [`NodeConfig`].
-    #[doc(hidden)]
-    pub fn with(&self, config: NodeConfig) -> Result<Self, NodeConfigError> {
-        config.validate_with(self.1.clone())
-    }
-
     /// This node.
     #[must_use]
     pub fn node(&self) -> NodeId {
@@ -435,6 +413,13 @@ impl ValidNodeConfig {
             disk_stall_ticks: self.ticks(self.disk_stall_ms),
             digest_ticks: self.ticks(self.digest_ms),
             catch_up_bytes: self.catch_up_bytes,
+            redis_keys_max: self.redis_keys_max as usize,
+            spreads_leaders: self.spread_leaders == Switch::On,
+            places_evenly: self.placement == Placement::Even,
+            copies: CopyLimits {
+                bytes_per_second_min: self.copy_bytes_per_second_min,
+                bytes_per_second_max: self.copy_bytes_per_second_max,
+            },
             snapshots: SnapshotSettings {
                 identity: crc32c::crc32c(&self.cluster_id.0),
                 log_bytes: self.snapshot_log_bytes,
@@ -445,22 +430,7 @@ impl ValidNodeConfig {
                 write_bytes_per_tick: per_tick(self.snapshot_write_bytes_per_second),
                 send_bytes_per_tick: per_tick(self.snapshot_send_bytes_per_second),
                 streams_max: self.snapshot_streams_max as usize,
-                patience_ticks: self.ticks(SNAPSHOT_TIMEOUT_MS),
-            },
-        }
-    }
-
-    /// The added settings of a shard.
-    pub(crate) fn tuning(&self) -> Tuning {
-        let local = self.local();
-        Tuning {
-            redis_keys_max: local.redis_keys_max as usize,
-            spreads_leaders: local.spread_leaders == Switch::On,
-            places_evenly: local.placement == Placement::Even,
-            script_time: None,
-            copies: CopyLimits {
-                bytes_per_second_min: local.copy_bytes_per_second_min,
-                bytes_per_second_max: local.copy_bytes_per_second_max,
+                timeout_ticks: self.ticks(SNAPSHOT_TIMEOUT_MS),
             },
         }
     }
@@ -496,6 +466,7 @@ impl ValidNodeConfig {
             first_election_ticks: FIRST_ELECTION_TICKS,
             incarnation,
             security: SecuritySettings { cluster: self.cluster_id.0, tls: self.tls, random: None },
+            script_time: None,
             live: self.live(),
         }
     }
@@ -505,13 +476,9 @@ impl ValidNodeConfig {
     /// # Errors
     /// The new values conflict with settings that cannot be reloaded.
     pub fn with_reloaded(&self, new: &Self) -> Result<(Self, Reloaded), NodeConfigError> {
-        let resolved =
-            |valid: &Self| Resolved { config: valid.0.clone(), local: valid.1.clone(), ..Resolved::default() };
-        let mut next = resolved(self);
+        let mut next = self.0.clone();
         let mut reloaded = Reloaded::default();
-        for (info, ((key, before), (_, after))) in
-            SETTINGS.iter().zip(next.values().into_iter().zip(resolved(new).values()))
-        {
+        for (info, ((key, before), (_, after))) in SETTINGS.iter().zip(next.values().into_iter().zip(new.values())) {
             if before == after {
                 continue;
             }
@@ -523,13 +490,13 @@ impl ValidNodeConfig {
                 .map_err(|problem| NodeConfigError::value(key, &after, "the configuration", problem))?;
             reloaded.changed.push((key.to_owned(), after));
         }
-        let Self(config, local, _) = next.validate()?;
-        Ok((Self(config, local, self.2.clone()), reloaded))
+        let Self(config, _) = next.validate()?;
+        Ok((Self(config, self.1.clone()), reloaded))
     }
 
     /// Whether a setting differs only because it follows from others, such as a cache from the memory budget.
     pub(crate) fn asks_the_same(&self, new: &Self, key: &str) -> bool {
-        self.2.iter().any(|asked| asked.0 == key && new.2.contains(asked))
+        self.1.iter().any(|asked| asked.0 == key && new.1.contains(asked))
     }
 
     /// The configuration of every group's Raft core.

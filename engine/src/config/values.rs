@@ -2,8 +2,9 @@
 //!
 //! Invariant: `read` applied to the output of `show` returns the same value.
 
-use ringraft_net::internal::is_zone;
+use bytesize::ByteSize;
 use ringraft_net::tls::Mode;
+use ringraft_net::wire::is_zone;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -21,25 +22,26 @@ pub(super) trait SettingText: Sized {
     fn show(&self) -> String;
 }
 
-/// Reads a number within bounds. It may have underscores, and the suffix KiB, MiB or GiB.
-///
-/// Releases have accepted these suffixes for every unit, so they still work. Errors suggest them only for bytes.
+/// Reads a number within bounds. It may have underscores, and a number of bytes may have a suffix such as MiB.
 pub(super) fn number(text: &str, low: u64, high: u64, unit: &str) -> Result<u64, String> {
-    let text = text.trim();
-    let digits = text.bytes().take_while(|byte| byte.is_ascii_digit() || *byte == b'_').count();
-    let (digits, suffix) = text.split_at(digits);
-    let factor = match suffix.trim() {
-        "" => 1,
-        "KiB" => 1 << 10,
-        "MiB" => 1 << 20,
-        "GiB" => 1 << 30,
-        _ if unit == "bytes" => return Err(String::from("it is not a whole number, optionally with KiB, MiB or GiB")),
-        _ => return Err(String::from("it is not a whole number")),
+    let text = text.trim().replace('_', "");
+    let value = match unit {
+        "bytes" => size(&text).ok_or("it is not a whole number of bytes, or a number with KiB, MiB, GiB or TiB")?,
+        _ => text.parse().map_err(|_| "it is not a whole number")?,
     };
-    let value: u64 = digits.replace('_', "").parse().map_err(|_| String::from("it is not a whole number"))?;
-    let value = value.checked_mul(factor).ok_or_else(|| String::from("it does not fit in 64 bits"))?;
     within(value, low, high, unit)?;
     Ok(value)
+}
+
+fn size(text: &str) -> Option<u64> {
+    // `bytesize` would take more, but not as it may be meant: `64M` and `64MB` are powers of two to Redis or systemd
+    // and powers of ten to others, and `1.000` would be one byte.
+    if !text.ends_with("iB") {
+        return text.parse().ok();
+    }
+
+    // It saturates where a size does not fit in 64 bits.
+    text.parse().ok().map(|ByteSize(bytes)| bytes).filter(|bytes| *bytes < u64::MAX)
 }
 
 /// Checks a number against its bounds.
@@ -65,7 +67,7 @@ pub struct ClusterId(pub [u8; 16]);
 
 impl std::fmt::Display for ClusterId {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(formatter, "{byte:02x}"))
+        formatter.write_str(&hex::encode(self.0))
     }
 }
 
@@ -75,16 +77,8 @@ impl SettingText for ClusterId {
         if text.is_empty() {
             return Ok(Self(bytes));
         }
-        let digits: Option<Vec<u8>> = text.chars().map(|digit| digit.to_digit(16).map(|value| value as u8)).collect();
-        match digits {
-            Some(digits) if digits.len() == 32 => {
-                for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-                    *byte = pair[0] << 4 | pair[1];
-                }
-                Ok(Self(bytes))
-            }
-            _ => Err(String::from("it is not 32 hexadecimal digits")),
-        }
+        hex::decode_to_slice(text, &mut bytes).map_err(|_| "it is not 32 hexadecimal digits")?;
+        Ok(Self(bytes))
     }
 
     fn show(&self) -> String {
@@ -324,7 +318,7 @@ impl SettingText for Collector {
         }
         let plain = text.strip_prefix("http://").unwrap_or(text);
         let address = Address::read(plain.strip_suffix('/').unwrap_or(plain))?;
-        if address.host.chars().any(|character| character.is_whitespace() || "/@?#".contains(character)) {
+        if address.host.contains(['/', '@', '?', '#']) {
             return Err(format!("`{}` is not a host name", address.host));
         }
         Ok(Self(address))
@@ -503,18 +497,22 @@ mod tests {
     fn numbers_have_bounds_and_suffixes() {
         assert_eq!(number("64MiB", 0, u64::MAX, "bytes"), Ok(64 << 20));
         assert_eq!(number(" 4 KiB ", 0, u64::MAX, "bytes"), Ok(4096));
+        assert_eq!(number("1.5GiB", 0, u64::MAX, "bytes"), Ok(3 << 29));
+        assert_eq!(number("1_024TiB", 0, u64::MAX, "bytes"), Ok(1 << 50));
         assert_eq!(number("1_000", 1, 1000, "x"), Ok(1000));
-        for text in ["", "-1", "1.5", "12q", "99999999999999999999", "18446744073709551615KiB", "MiB"] {
-            assert!(number(text, 0, u64::MAX, "x").is_err(), "{text}");
+        for text in
+            ["", "-1", "1.5", "12q", "64M", "64MB", "1,5GiB", "99999999999999999999", "18446744073709551615KiB", "MiB"]
+        {
+            assert!(number(text, 0, u64::MAX, "bytes").is_err(), "{text}");
         }
         assert_eq!(number("0", 1, 9, "ticks"), Err(String::from("it is below 1 (ticks)")));
         assert_eq!(number("10", 1, 9, "ticks"), Err(String::from("it is above 9 (ticks)")));
     }
 
     #[test]
-    fn only_errors_of_sizes_suggest_a_suffix() {
+    fn only_sizes_have_a_suffix() {
         assert!(number("4kB", 0, u64::MAX, "bytes").unwrap_err().contains("KiB"));
         assert_eq!(number("many", 0, u64::MAX, "files"), Err(String::from("it is not a whole number")));
-        assert_eq!(number("1KiB", 0, u64::MAX, "files"), Ok(1024), "releases accepted this");
+        assert_eq!(number("1KiB", 0, u64::MAX, "files"), Err(String::from("it is not a whole number")));
     }
 }

@@ -12,6 +12,7 @@
 mod carry;
 pub(crate) mod disk;
 pub mod layout;
+mod old_formats;
 #[cfg_attr(feature = "mutants", path = "planted.rs")]
 mod rules;
 #[cfg(test)]

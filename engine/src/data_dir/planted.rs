@@ -4,7 +4,7 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 use super::layout::Layout;
 use super::{Files, Step, Task};

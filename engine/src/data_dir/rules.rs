@@ -87,7 +87,7 @@ fn start(shards: u16, wanted: Option<u16>, layout: &Layout, files: &impl Files) 
         // A log is missing, which the start will report. Keep the leftovers, because they may hold its data.
         return Vec::new();
     }
-    // Write the logs that release 0.1.1 left out in its change of shards, unless that has just failed.
+    // Old format: write the logs that release 0.1.1 left out in its change of shards, unless that has just failed.
     if wanted.is_some()
         && let Some(carry) = Carry::left_undone(shards, layout, files)
     {

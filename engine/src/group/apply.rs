@@ -30,15 +30,15 @@
 //! - The reply to a write carries the position of the request in the log, and the term of that entry if the log still
 //!   knows it.
 
-use ringraft_net::internal::RequestTime;
+use ringraft_net::protocols::RequestTime;
 use ringraft_net::wire::{self, OutcomeRef, Position};
 use ringraft_raft::{EntryId, GroupId, Index, RaftCore, Role};
-use ringraft_wal::{Disk, EntryBytes, ReadTicket, record};
+use ringraft_wal::{EntryBytes, ReadTicket, record};
 
 use super::catch_up::CatchUp;
 use super::digests::Digests;
 use super::log_time::LogTime;
-use super::memory::{BeforeStart, MemoryGate};
+use super::memory::MemoryGate;
 use super::rules;
 use super::writes::{Waited, Waiters};
 use crate::capacity::Capacity;
@@ -101,9 +101,9 @@ pub(crate) struct AppliedState {
 
 /// The state as a whole.
 impl AppliedState {
-    pub(super) fn new(group: GroupId, mut machine: StateMachine, recent_bytes: usize, before: BeforeStart) -> Self {
+    pub(super) fn new(group: GroupId, mut machine: StateMachine, recent_bytes: usize, held_before: Index) -> Self {
         machine.keep_recent(recent_bytes);
-        let memory = MemoryGate::new(machine.held_bytes(), before);
+        let memory = MemoryGate::new(machine.held_bytes(), held_before);
         Self {
             group,
             machine,
@@ -216,11 +216,11 @@ impl AppliedState {
     ///
     /// # Errors
     /// A committed entry is missing or unreadable. No entry may be skipped, so the node must stop.
-    pub(super) fn apply_committed<D: Disk>(
+    pub(super) fn apply_committed(
         &mut self,
         core: &RaftCore,
         waiters: &mut Waiters,
-        port: &mut ApplyPort<'_, D>,
+        port: &mut ApplyPort<'_>,
     ) -> Result<bool, Fatal> {
         let ApplyPort { storage, capacity, replies } = port;
         let mut slice_bytes = 0;
@@ -268,12 +268,12 @@ impl AppliedState {
     ///
     /// # Errors
     /// A committed entry is unreadable.
-    pub(super) fn apply_fetched<D: Disk>(
+    pub(super) fn apply_fetched(
         &mut self,
         mut records: &[u8],
         core: &RaftCore,
         waiters: &mut Waiters,
-        port: &mut ApplyPort<'_, D>,
+        port: &mut ApplyPort<'_>,
     ) -> Result<(), Fatal> {
         // One read fetches about a slice of records at most, so only the work of their commands is counted here.
         let mut handled_bytes = 0;

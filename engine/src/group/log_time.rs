@@ -24,7 +24,7 @@
 //!   reading of L is never younger than a time to live that began at L.
 //! - With each command, the log has an offset by which the wall clocks give no later time than the leader's.
 
-use ringraft_net::internal::{LogTimeReading, STANDING_SINCE};
+use ringraft_net::wire::LogTimeReading;
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
 
 use super::rules;
@@ -220,13 +220,7 @@ impl LogTime {
                 let made_us = held.map_or(self.made_us, |held| held.made_us);
                 let stalled_us = peers.table.stalled_until(made_us);
                 let arrival = Arrival { time_ms: log_ms, at_us: made_us, stalled_us };
-                if core.leader().is_some_and(|leader| goes_by_wall_clock(leader, peers)) {
-                    // A wall clock may be set back, so its times neither are dated nor date later ones.
-                    self.timely.known = None;
-                    self.set(log_ms, made_us);
-                } else {
-                    (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
-                }
+                (self.anchor_ms, self.anchor_us) = self.timely.anchor(self.moved_at.term, arrival);
             }
         }
     }
@@ -294,7 +288,7 @@ impl LogTime {
     pub(super) fn broadcast(&self, group: GroupId, core: &RaftCore, peers: &mut Peers, clock_us: u64) {
         let reading = self.reading(group, core, clock_us);
         for node in core.membership().members() {
-            peers.send_since(STANDING_SINCE, node, |out| reading.append_frame(out));
+            peers.send_frame(node, |out| reading.append_frame(out));
         }
     }
 
@@ -354,8 +348,7 @@ impl LogTime {
         });
         let has_answered = |node: NodeId| question.answered.contains(&node);
         let voters = core.membership().voters().iter().copied();
-        let missing: Vec<NodeId> =
-            voters.filter(|node| !has_answered(*node) && !goes_by_wall_clock(*node, peers)).collect();
+        let missing: Vec<NodeId> = voters.filter(|node| !has_answered(*node)).collect();
         // Before it believes wall clocks, it also waits for voters that have no link yet: one of them may have kept running.
         let knows_enough = match self.has_run {
             true => !missing.iter().any(|node| peers.is_connected(*node)) || core.membership().has_quorum(has_answered),
@@ -366,9 +359,7 @@ impl LogTime {
         }
         if clock_us >= question.again_us {
             question.again_us = clock_us + core.config().tick_us;
-            missing
-                .into_iter()
-                .for_each(|node| peers.send_since(STANDING_SINCE, node, |out| reading.append_frame(out)));
+            missing.into_iter().for_each(|node| peers.send_frame(node, |out| reading.append_frame(out)));
         }
         true
     }
@@ -391,24 +382,18 @@ impl LogTime {
     }
 }
 
-/// Whether `node` is of a release that takes the log's time from its wall clock, and sends no readings.
-fn goes_by_wall_clock(node: NodeId, peers: &Peers) -> bool {
-    peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE)
-}
-
 /// The wall clocks of a group's voters.
 pub(super) fn voter_clocks(core: &RaftCore, peers: &Peers) -> Option<VoterClocks> {
     peers.table.voter_clocks(core.membership().voters(), core.config().id)
 }
 
 /// The offsets from the wall clocks that the log should record at its time `now_ms`, or `None` if `recorded` is still
-/// good enough. `may_be_behind` says whether all members understand a negative `absolute_ms`.
+/// good enough.
 pub(super) fn new_offsets(
     recorded: Offsets,
     now_ms: u64,
     clocks: Option<VoterClocks>,
     has_commands: bool,
-    may_be_behind: impl FnOnce() -> bool,
 ) -> Option<Offsets> {
     let Some(clocks) = clocks else {
         return Some(Offsets { resume_ms: Offsets::NO_RESUME_MS, ..recorded }).filter(|wanted| *wanted != recorded);
@@ -421,7 +406,6 @@ pub(super) fn new_offsets(
     // Keep the recorded offset while the clocks allow it. Otherwise use the measured one, or 0 if that is small.
     let absolute_ms = match near(0, offset(clocks.best_ms)) {
         _ if possible.contains(&recorded.to_clocks(now_ms)) => recorded.absolute_ms,
-        ..0 if recorded.absolute_ms >= 0 && !may_be_behind() => 0,
         found_ms => found_ms,
     };
     let found_ms = offset(clocks.latest_ms);
@@ -518,20 +502,17 @@ mod tests {
     }
 
     #[test]
-    fn the_times_of_a_leader_that_goes_by_its_wall_clock_are_not_dated_back() {
-        for (protocol, made_us) in [(STANDING_SINCE, 1_250_000), (STANDING_SINCE - 1, 5_000_000)] {
-            let (mut time, mut core, _) = started();
-            let mut peers = Peers::new([NodeId(2)], 0);
-            peers.connected(NodeId(2), protocol);
-            core.step(NodeId(2), Message::Heartbeat { term: 1, leader_commit: 0, read_sequence: 0, sent_us: 0 });
-            for (index, log_ms, clock_us) in [(1, 7_000, 1_000_000), (2, 7_199, 5_000_000)] {
-                peers.table.observe_time(clock_us, 0); // the shard has stood still until now
-                time.on_append(1, index - 1, clock_us);
-                time.moved_at = EntryId { term: 1, index };
-                time.follow(log_ms, &core, &peers, clock_us);
-            }
-            assert_eq!((time.anchor_ms, time.anchor_us), (7_199, made_us), "protocol {protocol}");
+    fn a_follower_that_stood_still_dates_the_times_of_its_leader_back() {
+        let (mut time, mut core, _) = started();
+        let mut peers = Peers::new([NodeId(2)], 0);
+        core.step(NodeId(2), Message::Heartbeat { term: 1, leader_commit: 0, read_sequence: 0, sent_us: 0 });
+        for (index, log_ms, clock_us) in [(1, 7_000, 1_000_000), (2, 7_199, 5_000_000)] {
+            peers.table.observe_time(clock_us, 0); // the shard has stood still until now
+            time.on_append(1, index - 1, clock_us);
+            time.moved_at = EntryId { term: 1, index };
+            time.follow(log_ms, &core, &peers, clock_us);
         }
+        assert_eq!((time.anchor_ms, time.anchor_us), (7_199, 1_250_000));
     }
 
     #[test]
@@ -550,25 +531,23 @@ mod tests {
     fn the_offsets_follow_what_a_majority_of_the_clocks_proves() {
         const NOW_MS: u64 = 1_000_000;
         // Recorded offsets, the bounds of the clocks less the time of the log, whether it may be behind, new offsets.
-        for (recorded, (earliest, latest), may_be_behind, expected) in [
-            ((0, 0), (-200, 1), true, None),
+        for (recorded, (earliest, latest), expected) in [
+            ((0, 0), (-200, 1), None),
             // A small correction moves no absolute time, and a restart must not gain it.
-            ((0, 0), (240, 240), true, Some((0, -240))),
-            ((0, -240), (0, 0), true, Some((0, 0))),
-            ((0, 0), (-5_000, -5_000), true, Some((5_000, 5_000))),
-            ((5_000, 5_000), (-2_000, -2_000), true, Some((2_000, 2_000))),
-            ((5_000, 5_000), (10, 10), true, Some((0, -10))),
-            ((0, 0), (5_000, 5_000), true, Some((-5_000, -5_000))),
-            ((0, 0), (5_000, 5_000), false, Some((0, -5_000))),
-            ((0, -5_000), (5_000, 5_000), false, None),
+            ((0, 0), (240, 240), Some((0, -240))),
+            ((0, -240), (0, 0), Some((0, 0))),
+            ((0, 0), (-5_000, -5_000), Some((5_000, 5_000))),
+            ((5_000, 5_000), (-2_000, -2_000), Some((2_000, 2_000))),
+            ((5_000, 5_000), (10, 10), Some((0, -10))),
+            ((0, 0), (5_000, 5_000), Some((-5_000, -5_000))),
             // Two clocks disagree: absolute times stay, and a restart gains nothing whichever is right.
-            ((0, 0), (0, 5_000), true, Some((0, -5_000))),
-            ((0, 0), (-5_000, 0), true, None),
+            ((0, 0), (0, 5_000), Some((0, -5_000))),
+            ((0, 0), (-5_000, 0), None),
         ] {
             let offsets = |(absolute_ms, resume_ms)| Offsets { absolute_ms, resume_ms };
             let [earliest_ms, latest_ms] = [earliest, latest].map(|off_ms| NOW_MS.strict_add_signed(off_ms));
             let clocks = Some(VoterClocks { earliest_ms, latest_ms, best_ms: earliest_ms });
-            let found = new_offsets(offsets(recorded), NOW_MS, clocks, true, || may_be_behind);
+            let found = new_offsets(offsets(recorded), NOW_MS, clocks, true);
             assert_eq!(found, expected.map(offsets), "{recorded:?}, {earliest} to {latest}");
         }
     }

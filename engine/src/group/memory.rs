@@ -21,15 +21,6 @@ pub(crate) struct Footprint {
     pub(crate) claimed_bytes: u64,
 }
 
-/// What a replica had when its process started.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct BeforeStart {
-    /// The last entry whose state the node has held in memory before.
-    pub(crate) held: Index,
-    /// The last entry of the log.
-    pub(crate) logged: Index,
-}
-
 /// Which entries a replica may apply even if its node then exceeds its memory budget.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Overdraft {
@@ -48,7 +39,8 @@ pub(crate) struct MemoryGate {
     peak_bytes: u64,
     /// The index of the snapshot that is not durable yet, and the peak since then.
     next_peak: (Index, u64),
-    before: BeforeStart,
+    /// The last entry whose state the node has held in memory before this start.
+    held_before: Index,
     /// The bytes by which the state has grown through entries that it had not applied before this start.
     new_bytes: u64,
     /// The size of the next entry, while that entry waits for memory. The gate is then *closed*.
@@ -64,9 +56,9 @@ pub(crate) struct MemoryGate {
 
 impl MemoryGate {
     /// The gate of a replica that starts with a state of `data_bytes`.
-    pub(super) fn new(data_bytes: u64, before: BeforeStart) -> Self {
-        let new_bytes = if before.held == 0 { data_bytes } else { 0 };
-        Self { peak_bytes: data_bytes, before, new_bytes, ..Self::default() }
+    pub(super) fn new(data_bytes: u64, held_before: Index) -> Self {
+        let new_bytes = if held_before == 0 { data_bytes } else { 0 };
+        Self { peak_bytes: data_bytes, held_before, new_bytes, ..Self::default() }
     }
 
     pub(crate) fn peak_bytes(&self) -> u64 {
@@ -77,8 +69,8 @@ impl MemoryGate {
         self.new_bytes
     }
 
-    pub(crate) fn before_start(&self) -> BeforeStart {
-        self.before
+    pub(crate) fn held_before(&self) -> Index {
+        self.held_before
     }
 
     pub(crate) fn starved_ticks(&self) -> u64 {
@@ -125,7 +117,7 @@ impl MemoryGate {
     pub(super) fn note_size(&mut self, index: Index, before_bytes: u64, data_bytes: u64) {
         self.peak_bytes = self.peak_bytes.max(data_bytes);
         self.next_peak.1 = self.next_peak.1.max(data_bytes);
-        self.new_bytes += if index > self.before.held { data_bytes.saturating_sub(before_bytes) } else { 0 };
+        self.new_bytes += if index > self.held_before { data_bytes.saturating_sub(before_bytes) } else { 0 };
     }
 
     /// Starts to track a new peak, because a snapshot of the present state has begun or a leader's snapshot was
@@ -183,7 +175,7 @@ mod tests {
 
     #[test]
     fn the_peak_falls_only_when_a_later_snapshot_is_durable() {
-        let mut gate = MemoryGate::new(50, BeforeStart { held: 10, logged: 10 });
+        let mut gate = MemoryGate::new(50, 10);
         gate.note_size(10, 50, 90);
         gate.note_size(11, 90, 20);
         gate.on_snapshot(11, 20);

@@ -57,17 +57,16 @@ mod tail;
 pub(crate) mod watches;
 pub(crate) mod writes;
 
-use ringraft_net::internal::{LogTimeReading, PINS_SINCE, Pins, STANDING_SINCE};
-use ringraft_net::wire::{AdminReply, SnapshotAnswer, SnapshotPiece};
+use ringraft_net::wire::{AdminReply, LogTimeReading, Pins, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{
     EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Reluctance, Role,
 };
-use ringraft_wal::{Disk, Durable, ReadTicket, SnapshotDone};
+use ringraft_wal::{Durable, ReadTicket, SnapshotDone};
 
 use self::apply::AppliedState;
 use self::leadership::{LeaderChange, Leadership};
 use self::membership::driver::MembershipDriver;
-use self::memory::{BeforeStart, Footprint};
+use self::memory::Footprint;
 use self::ordering::Input;
 use self::reads::serve::ReadServer;
 use self::reads::{CommitQuery, NoReadIndex, ReadIndexId, Reads};
@@ -100,7 +99,8 @@ pub(crate) struct GroupSettings<'a> {
     pub(crate) entry_bytes_max: usize,
     /// The bytes of recent changes that are kept for watches.
     pub(crate) recent_bytes: usize,
-    pub(crate) before: BeforeStart,
+    /// The last entry whose state the node has held in memory before this start.
+    pub(crate) held_before: Index,
     pub(crate) live: &'a LiveSettings,
 }
 
@@ -154,7 +154,7 @@ impl Group {
         core.set_read_timeout(reads::TIMEOUT_US);
         Self {
             replication: Replication::new(id, core),
-            state: AppliedState::new(id, machine, settings.recent_bytes, settings.before),
+            state: AppliedState::new(id, machine, settings.recent_bytes, settings.held_before),
             writes: Writes::new(settings.entry_bytes_max),
             reads: Reads::new(id, settings.incarnation),
             watches: Watches::new(id),
@@ -294,7 +294,7 @@ impl Group {
 impl Group {
     /// Takes a peer's message that carries no entries. A message that needs log space which is not there is dropped, as
     /// if the network had lost it.
-    pub(crate) fn on_message<D: Disk>(&mut self, from: NodeId, message: Message, io: &mut Io<D>) {
+    pub(crate) fn on_message(&mut self, from: NodeId, message: Message, io: &mut Io) {
         // Note the attempt even if the message is dropped below: it lets a full log borrow space for the next one.
         if matches!(message, Message::RequestVote { .. } | Message::PreVote { .. } | Message::PreVoteResponse { .. }) {
             self.peer_attempt_us = Some(io.now_us);
@@ -329,7 +329,7 @@ impl Group {
 
     /// Returns whether the log can store the term or the vote that `message` may lead to. It may use up the log's last
     /// reserve for that.
-    fn try_make_space_for<D: Disk>(&self, message: &Message, io: &mut Io<D>) -> bool {
+    fn try_make_space_for(&self, message: &Message, io: &mut Io) -> bool {
         // A pre-vote stores nothing. But if the real vote could not follow it, the candidate would fill its own log
         // with new terms.
         let asks_for_vote = matches!(message, Message::RequestVote { .. } | Message::PreVote { .. });
@@ -347,12 +347,12 @@ impl Group {
     ///
     /// # Errors
     /// Says what is wrong with the records. Nothing was taken, and the link must be closed.
-    pub(crate) fn on_append<D: Disk>(
+    pub(crate) fn on_append(
         &mut self,
         from: NodeId,
         append: &Append,
         records: &[u8],
-        io: &mut Io<D>,
+        io: &mut Io,
     ) -> Result<(), PeerError> {
         let requests = self.replication.check_records(append, records)?;
 
@@ -397,7 +397,7 @@ impl Group {
     ///
     /// Only a leader can commit or replace the uncommitted entries in that segment. If the log refused all that the
     /// leader sends, it would stay full for ever (`replication/full_log.rs`).
-    fn free_full_log<D: Disk>(&mut self, from: NodeId, append: &Append, records: &[u8], io: &mut Io<D>) {
+    fn free_full_log(&mut self, from: NodeId, append: &Append, records: &[u8], io: &mut Io) {
         let Some((relief, taken_bytes)) = self.replication.shorten_for_full_log(append, &mut io.storage) else {
             return;
         };
@@ -449,7 +449,7 @@ impl Group {
 /// Completions of the disk.
 impl Group {
     /// Handles the flush of a WAL batch that holds records of this group.
-    pub(crate) fn on_durable<D: Disk>(&mut self, durable: &Durable, io: &mut Io<D>) {
+    pub(crate) fn on_durable(&mut self, durable: &Durable, io: &mut Io) {
         // The records may be those of an earlier replica of this group, which the shard has dropped.
         let is_own = self.replication.on_durable(durable, &io.storage);
         if !is_own {
@@ -470,13 +470,7 @@ impl Group {
     }
 
     /// Gives verified records from the disk to the part that has asked for them.
-    pub(crate) fn on_log_read<D: Disk>(
-        &mut self,
-        owner: ReadOwner,
-        ticket: ReadTicket,
-        records: &[u8],
-        io: &mut Io<D>,
-    ) {
+    pub(crate) fn on_log_read(&mut self, owner: ReadOwner, ticket: ReadTicket, records: &[u8], io: &mut Io) {
         match owner {
             ReadOwner::Follower(node) => {
                 self.replication.on_read(node, ticket, records, &mut io.storage, &mut io.peers);
@@ -487,7 +481,7 @@ impl Group {
     }
 
     /// Applies committed entries that had left the WAL's cache.
-    fn on_entries_fetched<D: Disk>(&mut self, ticket: ReadTicket, records: &[u8], io: &mut Io<D>) {
+    fn on_entries_fetched(&mut self, ticket: ReadTicket, records: &[u8], io: &mut Io) {
         // A snapshot may have replaced the state while the disk was read.
         let is_awaited = self.state.end_fetch(ticket);
         if !is_awaited {
@@ -505,7 +499,7 @@ impl Group {
     }
 
     /// Gives a completed operation on a snapshot file to the part that has started it.
-    pub(crate) fn on_file_done<D: Disk>(&mut self, owner: FileOwner, done: &SnapshotDone<D::Buffer>, io: &mut Io<D>) {
+    pub(crate) fn on_file_done(&mut self, owner: FileOwner, done: &SnapshotDone, io: &mut Io) {
         let Self { snapshots, replication, state, stats, .. } = self;
         match owner {
             FileOwner::Taker => snapshots.on_taker_done(done, replication, state, &mut io.snapshot_port()),
@@ -543,7 +537,7 @@ impl Group {
 /// follower gets the outcome, the index up to which it must apply, with a ReadIndex request (thesis 6.4).
 impl Group {
     /// Borrows the waiting reads together with the parts that are needed to answer them.
-    pub(crate) fn read_server<'a, D: Disk>(&'a mut self, io: &'a mut Io<D>) -> ReadServer<'a> {
+    pub(crate) fn read_server<'a>(&'a mut self, io: &'a mut Io) -> ReadServer<'a> {
         let arrived_us = io.now_us;
         let replies = io.replies(&mut self.stats.tally);
         ReadServer {
@@ -571,19 +565,13 @@ impl Group {
     }
 
     /// Takes a follower's ReadIndex request. It joins the clients' reads, whose next round a turn begins.
-    pub(crate) fn on_read_index<D: Disk>(&mut self, from: NodeId, id: ReadIndexId, io: &mut Io<D>) {
+    pub(crate) fn on_read_index(&mut self, from: NodeId, id: ReadIndexId, io: &mut Io) {
         io.rounds.note(RoundEvent::ReadIndex, io.now_us);
         self.reads.on_request(from, id, &mut self.replication.core, &mut io.peers);
     }
 
     /// Takes the leader's response to a ReadIndex request. `index` is `None` for a refusal.
-    pub(crate) fn on_read_index_response<D: Disk>(
-        &mut self,
-        from: NodeId,
-        id: ReadIndexId,
-        index: Option<Index>,
-        io: &mut Io<D>,
-    ) {
+    pub(crate) fn on_read_index_response(&mut self, from: NodeId, id: ReadIndexId, index: Option<Index>, io: &mut Io) {
         match self.reads.on_response(from, id, index, self.state.last_applied()) {
             Ok(true) => {
                 // A read index also tells a restarted follower how far it must apply before it serves.
@@ -601,12 +589,7 @@ impl Group {
     /// Runs a linearizable read for the shard itself, which calls it until it returns `true`. It does so once a quorum
     /// has confirmed `round`, and the state at the index `seen` is current as of that round. `round` is `None` at
     /// first.
-    pub(crate) fn confirm_state<D: Disk>(
-        &mut self,
-        round: &mut Option<ReadContext>,
-        seen: Index,
-        io: &mut Io<D>,
-    ) -> bool {
+    pub(crate) fn confirm_state(&mut self, round: &mut Option<ReadContext>, seen: Index, io: &mut Io) -> bool {
         // A round is confirmed only within its term. A replica that does not lead gets none, and tries again later.
         let needs_round = round.is_none_or(|round| round.term != self.core().term());
         if needs_round {
@@ -622,7 +605,7 @@ impl Group {
 /// Replicas exchange their estimates, the *readings*, so that the next leader can continue from the best one.
 impl Group {
     /// Takes another replica's reading of the log time.
-    pub(crate) fn on_log_time<D: Disk>(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io<D>) {
+    pub(crate) fn on_log_time(&mut self, from: NodeId, reading: &LogTimeReading, io: &mut Io) {
         self.state.log_time.on_reading(from, reading, &self.replication.core, &io.peers, io.now_us);
         if reading.is_question {
             self.send_log_time(from, &mut io.peers, io.now_us);
@@ -635,7 +618,7 @@ impl Group {
     /// Sends this replica's reading of the log time to `to`.
     pub(crate) fn send_log_time(&self, to: NodeId, peers: &mut Peers, now_us: u64) {
         let reading = self.state.log_time.reading(self.id(), self.core(), now_us);
-        peers.send_since(STANDING_SINCE, to, |out| reading.append_frame(out));
+        peers.send_frame(to, |out| reading.append_frame(out));
     }
 
     /// Sends the log time to all members, so that their estimates do not drift away, if this replica leads and has keys
@@ -651,13 +634,7 @@ impl Group {
 /// Snapshots that a peer sends or an operator asks for.
 impl Group {
     /// Takes a chunk of a leader's snapshot.
-    pub(crate) fn on_snapshot_piece<D: Disk>(
-        &mut self,
-        from: NodeId,
-        piece: &SnapshotPiece,
-        chunk: &[u8],
-        io: &mut Io<D>,
-    ) {
+    pub(crate) fn on_snapshot_piece(&mut self, from: NodeId, piece: &SnapshotPiece, chunk: &[u8], io: &mut Io) {
         // A snapshot that contradicts a committed entry stops the node, before it can replace the log.
         let last = EntryId { term: piece.last_term, index: piece.last_index };
         if let Err(fatal) = self.replication.check_committed(from, piece.term, [last]) {
@@ -675,7 +652,7 @@ impl Group {
     }
 
     /// Takes a follower's answer to a chunk of a snapshot.
-    pub(crate) fn on_snapshot_answer<D: Disk>(&mut self, from: NodeId, answer: &SnapshotAnswer, io: &mut Io<D>) {
+    pub(crate) fn on_snapshot_answer(&mut self, from: NodeId, answer: &SnapshotAnswer, io: &mut Io) {
         // The core hears only of the end of a transfer.
         let has_ended = self.snapshots.on_answer(from, answer, &mut self.replication.core, &mut io.snapshot_port());
         if has_ended {
@@ -684,12 +661,7 @@ impl Group {
     }
 
     /// Takes an operator's request for a snapshot that covers everything which the group has committed by now.
-    pub(crate) fn request_snapshot<D: Disk>(
-        &mut self,
-        requester: Requester,
-        timeout_ms: u64,
-        io: &mut Io<D>,
-    ) -> Handled {
+    pub(crate) fn request_snapshot(&mut self, requester: Requester, timeout_ms: u64, io: &mut Io) -> Handled {
         // This replica may lag without knowing it, so it asks for the commit index as a linearizable read does.
         let query = self.reads.pursue(CommitQuery::Unasked, &mut self.replication.core, &mut io.peers, io.now_us);
         self.advance(Input::Nothing, io); // sends the heartbeats of a leader's round
@@ -701,7 +673,7 @@ impl Group {
 /// Trouble with a peer or its link.
 impl Group {
     /// Handles a link to `peer` that broke or lost messages.
-    pub(crate) fn on_unreachable<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+    pub(crate) fn on_unreachable(&mut self, peer: NodeId, io: &mut Io) {
         self.replication.on_unreachable(peer);
         self.snapshots.stop_sending(|node| node == peer, &mut io.snapshots);
 
@@ -715,7 +687,7 @@ impl Group {
 
     /// Handles a heartbeat interval in which the messages of `peer` have waited behind a long frame. That interval does
     /// not count as silence.
-    pub(crate) fn excuse_silence<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+    pub(crate) fn excuse_silence(&mut self, peer: NodeId, io: &mut Io) {
         self.replication.core.excuse_silence(peer);
         self.advance(Input::Nothing, io); // a follower sends its leader a sign of life
     }
@@ -727,7 +699,7 @@ impl Group {
     }
 
     /// Handles a peer that has discarded its log. A leader stops counting on what that peer has acknowledged.
-    pub(crate) fn on_log_discarded<D: Disk>(&mut self, peer: NodeId, io: &mut Io<D>) {
+    pub(crate) fn on_log_discarded(&mut self, peer: NodeId, io: &mut Io) {
         self.on_unreachable(peer, io);
         self.replication.core.forget_log_of(peer);
     }
@@ -751,7 +723,7 @@ impl Group {
     }
 
     /// Frees the WAL segment that this replica's entries before `end` keep in use.
-    pub(crate) fn move_tail<D: Disk>(&mut self, end: Index, io: &mut Io<D>) {
+    pub(crate) fn move_tail(&mut self, end: Index, io: &mut Io) {
         // Entries that were committed before this process started are applied without waiting for a leader, so that a
         // snapshot can free them.
         self.replication.core.recall_commit(self.replication.committed_before);
@@ -761,12 +733,12 @@ impl Group {
     }
 
     /// Whether [`Self::move_tail`] needs nothing but space.
-    pub(crate) fn has_movable_tail<D: Disk>(&self, io: &Io<D>) -> bool {
+    pub(crate) fn has_movable_tail(&self, io: &Io) -> bool {
         tail::is_movable(self.core(), &io.storage)
     }
 
     /// Whether the log has space for the largest entry, so that this replica would accept the leadership.
-    pub(crate) fn has_space_to_take_over<D: Disk>(&self, io: &Io<D>) -> bool {
+    pub(crate) fn has_space_to_take_over(&self, io: &Io) -> bool {
         io.storage.wal.has_room(self.writes.entry_bytes_max)
     }
 }
@@ -775,7 +747,7 @@ impl Group {
 /// balance the load.
 impl Group {
     /// Starts a change of the leader, if it is possible.
-    pub(crate) fn change_leader<D: Disk>(&mut self, change: LeaderChange, io: &mut Io<D>) {
+    pub(crate) fn change_leader(&mut self, change: LeaderChange, io: &mut Io) {
         let has_started = self.leadership.start(change, &mut self.replication.core, &io.peers);
         if has_started {
             self.advance(Input::Nothing, io);
@@ -788,7 +760,7 @@ impl Group {
     }
 
     /// Transfers leadership to the node `to` for an operator, or to the best voter if `to` is 0.
-    pub(crate) fn transfer<D: Disk>(&mut self, to: u64, requester: Requester, io: &mut Io<D>) -> Handled {
+    pub(crate) fn transfer(&mut self, to: u64, requester: Requester, io: &mut Io) -> Handled {
         // The operator wants the group where it is, so only the pin is missing.
         if to == self.core().config().id.0 {
             return Handled::Now(self.leadership.set_pinned(true, &self.replication.core));
@@ -801,7 +773,7 @@ impl Group {
 
         // The pin arrives before the group does, so the cluster has no moment in which to undo the transfer.
         let pin = Pins { node: successor.0, groups: vec![self.id().0] };
-        io.peers.send_since(PINS_SINCE, successor, |out| pin.append_frame(out));
+        io.peers.send_frame(successor, |out| pin.append_frame(out));
         self.advance(Input::Nothing, io);
         Handled::Later
     }

@@ -37,14 +37,13 @@
 //! - A message of `Ready::after_flush` leaves only when all earlier records of the replica are durable.
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
-use ringraft_net::internal::STANDING_SINCE;
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{Index, Membership, NodeId, Ready, Role};
-use ringraft_wal::{Disk, SnapshotMark};
+use ringraft_wal::SnapshotMark;
 
 use super::Group;
 use super::apply::AppliedState;
-use super::command_rules::RulesChange;
+use super::command_rules;
 use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
 use super::replication::EntrySize;
@@ -88,7 +87,7 @@ impl Group {
     // After an event.
 
     /// Carries out the output of the core: persist, send, apply, reply, in this order.
-    pub(super) fn advance<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
+    pub(super) fn advance(&mut self, input: Input<'_>, io: &mut Io) {
         // Give the core everything before asking for its output. The new entries may hold the last writes before a
         // fence (`writes.rs`), and placing that fence lets the reads behind it go on. Only a leader proposes, and its
         // term was persisted before it won, so its entries may precede step 1.
@@ -179,7 +178,7 @@ impl Group {
     }
 
     /// Proposes and appends the entries that `input` asks for, so that the next output of the core sends them.
-    fn propose<D: Disk>(&mut self, input: Input<'_>, io: &mut Io<D>) {
+    fn propose(&mut self, input: Input<'_>, io: &mut Io) {
         match input {
             Input::Proposals(plan) if self.is_leader() => self.propose_writes(plan, io),
             Input::Proposals(_) => self.abandon_writes(WriteStage::Queued, io),
@@ -194,12 +193,10 @@ impl Group {
     }
 
     /// Turns a leader's queued writes into entries.
-    fn propose_writes<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+    fn propose_writes(&mut self, plan: TurnPlan, io: &mut Io) {
         // Commands need their rules and the log time before them. The time is taken at the last moment, because times
         // to live count from it.
-        if self.writes.has_queued_commands() {
-            self.queue_rules(io);
-        }
+        self.queue_rules(io);
         self.queue_clock(ClockPurpose::SetTime, io);
 
         // Only an entry that is made after a read has arrived can confirm that read, so this precedes the proposals.
@@ -224,19 +221,13 @@ impl Group {
         }
     }
 
-    /// Queues a change of the rules by which the replicas apply commands, if one is due (`command_rules.rs`).
-    fn queue_rules<D: Disk>(&mut self, io: &Io<D>) {
-        let Some(change) = RulesChange::needed(self.core().term(), self.state.machine(), &io.peers) else { return };
-
-        // New rules can wait for the first command. Their end cannot: a member was downgraded, and the next leader may
-        // not learn of that.
-        if change == RulesChange::End || self.writes.has_queued_commands() {
-            change.queue(&mut self.writes, io.now_us);
-        }
+    /// Queues the write that begins the rules of this term, if a command needs it.
+    fn queue_rules(&mut self, io: &Io) {
+        command_rules::queue_if_due(self.core().term(), self.state.machine(), &mut self.writes, io.now_us);
     }
 
     /// Answers the reads whose wait is over.
-    fn serve_reads<D: Disk>(&mut self, ready: &mut Ready, io: &mut Io<D>) {
+    fn serve_reads(&mut self, ready: &mut Ready, io: &mut Io) {
         // A read that `ready` confirms is valid even if `ready` also ends the leadership. So the confirmed reads whose
         // index is applied are answered first. The rest fails: here the requests of followers, and below the reads of
         // clients.
@@ -267,7 +258,7 @@ impl Group {
     }
 
     /// Notifies the parts that the role, the leader or the term has changed.
-    fn on_role_changed<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn on_role_changed(&mut self, io: &mut Io) {
         self.stats.count_role(self.id(), &self.replication.core, &mut io.metrics, io.now_us);
 
         // A request for a read index that is still in flight has gone to the former leader.
@@ -289,7 +280,7 @@ impl Group {
     }
 
     /// Ends everything that only a leader can finish.
-    fn stop_leading<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn stop_leading(&mut self, io: &mut Io) {
         self.abandon_writes(WriteStage::Proposed, io);
         self.abandon_writes(WriteStage::Queued, io);
 
@@ -301,14 +292,14 @@ impl Group {
     }
 
     /// Answers all writes of one stage, because this replica does not lead.
-    fn abandon_writes<D: Disk>(&mut self, stage: WriteStage, io: &mut Io<D>) {
+    fn abandon_writes(&mut self, stage: WriteStage, io: &mut Io) {
         let position = self.state.position();
         let leader = self.core().leader();
         self.writes.abandon(stage, position, leader, &mut io.replies(&mut self.stats.tally));
     }
 
     /// Persists the result of a snapshot transfer, and then answers the leader.
-    pub(super) fn finish_install<D: Disk>(&mut self, installed: Installed, io: &mut Io<D>) {
+    pub(super) fn finish_install(&mut self, installed: Installed, io: &mut Io) {
         // There is a mark only if the snapshot has replaced the state.
         if let Some(mark) = &installed.mark {
             self.watches.end_all("this replica has skipped changes with a snapshot; ask another node", &mut io.clients);
@@ -329,7 +320,7 @@ impl Group {
 
     /// Queues a clock operation if one is needed. Returns whether one is queued; `false` if this replica may write no
     /// time.
-    fn queue_clock<D: Disk>(&mut self, purpose: ClockPurpose, io: &Io<D>) -> bool {
+    fn queue_clock(&mut self, purpose: ClockPurpose, io: &Io) -> bool {
         // A group with only plain puts and gets never writes the time.
         let has_expiring_keys = self.state.machine.next_due_ms().is_some();
         if !has_expiring_keys && !self.writes.wants_time() {
@@ -363,14 +354,12 @@ impl Group {
     /// Queues a write of the *offsets*, the differences between the log time and the voters' wall clocks, if they have
     /// changed. Commands translate absolute times by them, and a group resumes by them after all its replicas were
     /// down.
-    fn queue_offsets<D: Disk>(&mut self, clocks: Option<VoterClocks>, io: &Io<D>) {
+    fn queue_offsets(&mut self, clocks: Option<VoterClocks>, io: &Io) {
         let recorded = self.state.machine.offsets();
         let clock_ms = self.state.clock_ms(io.now());
         let has_commands = self.writes.wants_time(); // also true while a clock operation is queued
 
-        // Older releases do not understand a log time that is behind the wall clocks.
-        let may_be_behind = || io.peers.all_understand(STANDING_SINCE);
-        let Some(offsets) = new_offsets(recorded, clock_ms, clocks, has_commands, may_be_behind) else { return };
+        let Some(offsets) = new_offsets(recorded, clock_ms, clocks, has_commands) else { return };
 
         // Commands need the offsets before them. Without commands the write costs an entry of its own, so
         // `try_record_alone` limits how often that happens. It remembers each call, so it is asked only then.
@@ -380,7 +369,7 @@ impl Group {
     }
 
     /// Takes over the log time of the applied state, and resumes what has waited for it.
-    fn follow_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn follow_log_time(&mut self, io: &mut Io) {
         self.state.log_time.follow(self.state.machine.now_ms(), &self.replication.core, &io.peers, io.now_us);
 
         // Queued commands are blocked until the leader counts.
@@ -401,7 +390,7 @@ impl Group {
     }
 
     /// Lets a new leader begin to count, unless it must still wait for the estimates of other voters.
-    fn try_start_counting<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn try_start_counting(&mut self, io: &mut Io) {
         let group = self.id();
         let core = &self.replication.core;
 
@@ -420,7 +409,7 @@ impl Group {
     // In a turn.
 
     /// Does the work that the events since the last turn have left, and offers slices of the long tasks.
-    pub(crate) fn turn<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+    pub(crate) fn turn(&mut self, plan: TurnPlan, io: &mut Io) {
         self.replicate(plan, io);
         self.confirm_reads(io);
         self.apply_slice(plan, io);
@@ -432,7 +421,7 @@ impl Group {
 
     /// Proposes the queued writes if a commit round begins. Otherwise it may send the latest entries to the followers
     /// that were left out when those entries went to only a quorum.
-    fn replicate<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+    fn replicate(&mut self, plan: TurnPlan, io: &mut Io) {
         // A group whose last entries are not committed may need the late disk, so more entries would gain nothing.
         let waits_for_disk = plan.passes_disk && self.writes.has_proposed();
         if plan.may_propose && !waits_for_disk && self.writes.has_queued() && !self.writes.are_blocked() {
@@ -449,7 +438,7 @@ impl Group {
     }
 
     /// Sends one round of heartbeats, or one ReadIndex request, for all reads that have gathered.
-    fn confirm_reads<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn confirm_reads(&mut self, io: &mut Io) {
         // As a leader. The groups of a shard begin their rounds together, so that they share their messages and their
         // replies. So none begins here while the shard's last one is in flight.
         let is_round_in_flight = io.read_deadline_us.is_some();
@@ -467,7 +456,7 @@ impl Group {
 
     /// Applies committed entries that are left over, because they came with a leader's records or did not fit into the
     /// last slice.
-    fn apply_slice<D: Disk>(&mut self, plan: TurnPlan, io: &mut Io<D>) {
+    fn apply_slice(&mut self, plan: TurnPlan, io: &mut Io) {
         if !plan.flushes_first && self.state.can_apply(self.core()) {
             self.advance(Input::Nothing, io);
         }
@@ -476,7 +465,7 @@ impl Group {
     // Long tasks.
 
     /// Reports to the scheduler which long tasks could go on, and how fast they must.
-    pub(crate) fn offer_slices<D: Disk>(&mut self, io: &mut Io<D>) {
+    pub(crate) fn offer_slices(&mut self, io: &mut Io) {
         let pace = |is_awaited| if is_awaited { Pace::AWAITED } else { Pace::RELAXED };
 
         if self.snapshots.want_turn() {
@@ -504,7 +493,7 @@ impl Group {
     }
 
     /// Runs a slice that was offered, and returns its work in bytes. 0 means that the task could not go on.
-    pub(crate) fn run_slice<D: Disk>(&mut self, task: Task, io: &mut Io<D>) -> u64 {
+    pub(crate) fn run_slice(&mut self, task: Task, io: &mut Io) -> u64 {
         match task {
             Task::Sort => {
                 let spans_before = self.state.machine.unsorted_spans();
@@ -535,7 +524,7 @@ impl Group {
     ///
     /// A node may have a thousand groups, so one that has nothing to do must cost almost nothing. It is *idle* from the
     /// tick that finds it [without work](Self::may_become_idle) until the next event that is more than a heartbeat.
-    pub(crate) fn tick<D: Disk>(&mut self, proposals_max: usize, io: &mut Io<D>) {
+    pub(crate) fn tick(&mut self, proposals_max: usize, io: &mut Io) {
         if self.idle {
             self.replication.core.tick();
             self.advance(Input::Nothing, io);
@@ -567,7 +556,7 @@ impl Group {
 
     /// Whether no part needs the next tick. The parts of an idle replica get no ticks, so each one that counts a
     /// timeout or retries something must have a condition here.
-    fn may_become_idle<D: Disk>(&self, has_unleased: bool, io: &Io<D>) -> bool {
+    fn may_become_idle(&self, has_unleased: bool, io: &Io) -> bool {
         // No event announces that a key is due. In a group without writes, only the leader's ticks find it.
         let keys_will_expire = self.is_leader() && (has_unleased || self.state.machine.next_due_ms().is_some());
 
@@ -583,11 +572,11 @@ impl Group {
             && !self.wants_turn()
     }
 
-    fn tick_reads_and_log_time<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn tick_reads_and_log_time(&mut self, io: &mut Io) {
         self.read_server(io).tick_follower_reads();
 
         if self.is_leader() {
-            // A downgrade must be recorded, and a due key must expire, even if no client writes.
+            // A due key must expire even if no client writes. Commands that wait need their rules before that entry.
             self.queue_rules(io);
             self.queue_clock(ClockPurpose::SetTime, io);
         } else if self.state.lacks_commit_index(self.core()) {
@@ -602,7 +591,7 @@ impl Group {
         self.follow_log_time(io);
     }
 
-    fn tick_replication<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn tick_replication(&mut self, io: &mut Io) {
         // The log may have gained or lost space since the last tick.
         self.ask_for_refused(io);
         self.replication.append_loss_note(&mut io.storage);
@@ -620,7 +609,7 @@ impl Group {
 
     /// Asks the leader to resend the entries that were refused for lack of space, once the log has space. Otherwise a
     /// leader whose send window is full would wait for an election timeout.
-    fn ask_for_refused<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn ask_for_refused(&mut self, io: &mut Io) {
         let Some(refused) = self.replication.refused else { return };
         if !io.storage.has_space_to_follow(self.id(), refused.bytes) {
             return;
@@ -634,7 +623,7 @@ impl Group {
         }
     }
 
-    fn tick_snapshots<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn tick_snapshots(&mut self, io: &mut Io) {
         self.snapshots.tick_timeouts(&mut self.replication.core, &mut io.snapshot_port());
 
         // A received snapshot may have had to wait for space in the log.
@@ -664,7 +653,7 @@ impl Group {
     }
 
     /// Stops sending to former members, and takes the next step toward the members that the topology wants.
-    fn tick_members<D: Disk>(&mut self, io: &mut Io<D>) {
+    fn tick_members(&mut self, io: &mut Io) {
         self.replication.forget_former_members();
         let core = &mut self.replication.core;
         self.snapshots.stop_sending(|node| !core.membership().contains(node), &mut io.snapshots);
@@ -693,7 +682,7 @@ impl Group {
     }
 
     /// Tells the operator that the group cannot move to `node`.
-    fn warn_of_full_target<D: Disk>(&self, node: NodeId, io: &mut Io<D>) {
+    fn warn_of_full_target(&self, node: NodeId, io: &mut Io) {
         let group = self.id().0;
         let node = node.0;
         let mib = self.state.machine().data_bytes() >> 20;
@@ -738,7 +727,7 @@ impl Group {
 
     /// Answers all requesters and stops all work, because the node drops this replica. Returns the indexes of its
     /// finished snapshot files.
-    pub(crate) fn close<D: Disk>(mut self, io: &mut Io<D>) -> Vec<Index> {
+    pub(crate) fn close(mut self, io: &mut Io) -> Vec<Index> {
         self.stop_leading(io);
         self.read_server(io).close();
         if let Some((requester, reply)) = self.leadership.close() {

@@ -3,10 +3,10 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 use ringraft_net::wire::ArchivedRequest;
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
-use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
+use ringraft_wal::{ReadTicket, SnapshotMark};
 
 pub(crate) use self::sound::{FileStage, WriteStage};
 use crate::group::replication::Replication;
@@ -26,11 +26,11 @@ pub(crate) fn may_still_commit(stage: WriteStage) -> bool {
     !is_active(Mutant::UnknownToldAsFailed) && sound::may_still_commit(stage)
 }
 
-pub(crate) fn fetch_next<D: Disk>(
+pub(crate) fn fetch_next(
     group: GroupId,
     machine: &mut StateMachine,
     fetching: &mut Option<ReadTicket>,
-    storage: &mut Storage<D>,
+    storage: &mut Storage,
 ) -> Result<(), Fatal> {
     if is_active(Mutant::AppliedAheadOfData) {
         machine.pass_over(machine.last_applied() + 1);
@@ -73,7 +73,7 @@ pub(crate) fn may_install(file: FileStage) -> bool {
     is_active(Mutant::ReceivedUnfinished) || sound::may_install(file)
 }
 
-pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage<D>) {
+pub(crate) fn persist_install(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage) {
     if !is_active(Mutant::InstallWithoutMark) {
         sound::persist_install(mark, replication, storage);
     }

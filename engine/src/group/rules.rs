@@ -1,9 +1,8 @@
 //! The safety rules of a replica, each as one small function.
 
-use ringraft_net::internal::SNAPSHOT_WINDOW_BYTES;
-use ringraft_net::wire::{ArchivedRequest, Consistency};
+use ringraft_net::wire::{ArchivedRequest, Consistency, SNAPSHOT_WINDOW_BYTES};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role, Term};
-use ringraft_wal::{Disk, ReadTicket, SnapshotMark};
+use ringraft_wal::{ReadTicket, SnapshotMark};
 
 use crate::group::replication::Replication;
 use crate::ports::fatal::Fatal;
@@ -51,11 +50,11 @@ pub(crate) fn may_still_commit(stage: WriteStage) -> bool {
 }
 
 /// No entry is skipped. If the next one is only on the disk, the state machine waits for a read of it.
-pub(crate) fn fetch_next<D: Disk>(
+pub(crate) fn fetch_next(
     group: GroupId,
     machine: &mut StateMachine,
     fetching: &mut Option<ReadTicket>,
-    storage: &mut Storage<D>,
+    storage: &mut Storage,
 ) -> Result<(), Fatal> {
     let started = storage.read_entries(ReadOwner::Apply, group, machine.last_applied() + 1, FETCH_BYTES);
     *fetching = Some(started.map_err(|error| Fatal::Wal(error.to_string()))?);
@@ -108,7 +107,7 @@ pub(crate) fn may_install(file: FileStage) -> bool {
 }
 
 /// The WAL records that a snapshot has replaced the log, before the leader is notified (Raft 7).
-pub(crate) fn persist_install<D: Disk>(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage<D>) {
+pub(crate) fn persist_install(mark: SnapshotMark, replication: &mut Replication, storage: &mut Storage) {
     if let Err(error) = replication.append_mark(mark, storage) {
         storage.fail(Fatal::Wal(error.to_string()));
     }

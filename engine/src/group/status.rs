@@ -1,12 +1,14 @@
 //! Read-only reports on a replica: for operators, for metrics, for other nodes and for the simulator's checkers.
 
+use ringraft_net::status_report::{FollowerReport, ReplicaReport, TargetReport};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, ProgressState, RaftCore, Role};
 
 use super::apply::AppliedState;
 use super::membership::driver::MembershipDriver;
 use super::stats::{ReplicaStats, reported_role};
+use crate::metrics::group_requests::RequestCounts;
 use crate::metrics::sample::{FollowerSample, GroupSample, GroupSums};
-use crate::ports::views::{FollowerStatus, GroupStatus, GroupView, MembershipView, TargetStatus};
+use crate::ports::views::{GroupView, MembershipView};
 
 /// A read-only view of a replica, from which the reports are built.
 pub(crate) struct Inspector<'a> {
@@ -22,27 +24,27 @@ pub(crate) struct Inspector<'a> {
 
 impl Inspector<'_> {
     /// The report for operators. `snapshot_index` is the newest snapshot's index.
-    pub(crate) fn status(&self, snapshot_index: Index) -> GroupStatus {
+    pub(crate) fn status(&self, snapshot_index: Index) -> ReplicaReport {
         let leader = self.core.role() == Role::Leader;
         let progress = self.core.progress().filter(|_| leader);
         let me = self.core.config().id;
         let followers = progress
             .filter(|(node, ..)| *node != me)
-            .map(|(node, match_index, next_index, _)| FollowerStatus { node: node.0, match_index, next_index })
+            .map(|(node, match_index, next_index, _)| FollowerReport { node: node.0, match_index, next_index })
             .collect();
         let membership = self.core.membership();
         let target = self
             .members
             .target()
-            .map(|target| TargetStatus { voters: numbers(target.voters()), learners: numbers(target.learners()) });
-        GroupStatus {
+            .map(|target| TargetReport { voters: numbers(target.voters()), learners: numbers(target.learners()) });
+        ReplicaReport {
             group: self.id.0,
-            role: match self.core.role() {
+            role: String::from(match self.core.role() {
                 Role::Follower => "follower",
                 Role::PreCandidate => "pre_candidate",
                 Role::Candidate => "candidate",
                 Role::Leader => "leader",
-            },
+            }),
             term: self.core.term(),
             leader: self.core.leader().map(|node| node.0),
             leader_since_us: self.core.leader().map(|_| self.stats.leader_since_us),
@@ -56,15 +58,17 @@ impl Inspector<'_> {
             keys: self.state.machine.key_count() as u64,
             sessions: self.state.machine.session_count() as u64,
             state_hash: format!("{:016x}", self.state.machine.digest().hash),
-            waiting: self.waiting,
+            waiting: self.waiting as u64,
             elections: self.stats.tally.elections,
             voters: numbers(membership.voters()),
             outgoing: numbers(membership.outgoing()),
             learners: numbers(membership.learners()),
             membership_index: self.core.memberships().last_index(),
             target,
-            change: self.members.stage_name(),
+            change: self.members.stage_name().to_owned(),
             followers,
+            data_bytes: self.state.machine.data_bytes(),
+            snapshot_bytes: self.state.machine.snapshot_bytes(),
         }
     }
 
@@ -101,22 +105,12 @@ impl Inspector<'_> {
     }
 
     /// The report for metrics.
-    pub(crate) fn sample(&self, snapshot_index: Index) -> GroupSample {
+    pub(crate) fn sample(&self, snapshot_index: Index, requests: RequestCounts) -> GroupSample {
         GroupSample {
-            group: self.id.0,
+            status: self.status(snapshot_index),
             state: reported_role(self.core),
-            term: self.core.term(),
-            leader: self.core.leader().map_or(0, |node| node.0),
-            first_index: self.core.first_index(),
-            last_index: self.core.last().index,
-            durable_index: self.durable_index,
-            commit_index: self.core.commit_index(),
-            applied_index: self.state.machine.last_applied(),
-            snapshot_index,
             snapshot_state: self.snapshot_state,
-            waiting: self.waiting as u64,
-            keys: self.state.machine.key_count() as u64,
-            sessions: self.state.machine.session_count() as u64,
+            requests,
             tally: self.stats.tally,
             followers: self.follower_samples().collect(),
         }

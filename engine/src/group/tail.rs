@@ -6,7 +6,7 @@
 //! truncates the later ones.
 
 use ringraft_raft::{GroupId, Index, RaftCore};
-use ringraft_wal::{Disk, ReadTicket, record};
+use ringraft_wal::{ReadTicket, record};
 
 use crate::ports::storage::{ReadOwner, Storage};
 
@@ -18,26 +18,26 @@ pub(crate) struct TailMover {
 }
 
 /// Whether the uncommitted entries of a replica may move, if the log has space for them.
-pub(super) fn is_movable<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
+pub(super) fn is_movable(core: &RaftCore, storage: &Storage) -> bool {
     core.leader().is_none()
         && core.durable_index() == core.last().index
         && core.uncommitted_bytes() as usize <= storage.wal.rewrite_bytes_max()
 }
 
-fn can_move<D: Disk>(core: &RaftCore, storage: &Storage<D>) -> bool {
+fn can_move(core: &RaftCore, storage: &Storage) -> bool {
     is_movable(core, storage) && storage.wal.has_room(core.uncommitted_bytes() as usize)
 }
 
 impl TailMover {
     /// Begins a move, if the entries before `end` are in the way and some of them may never be committed.
-    pub(super) fn begin<D: Disk>(&mut self, group: GroupId, end: Index, core: &RaftCore, storage: &mut Storage<D>) {
+    pub(super) fn begin(&mut self, group: GroupId, end: Index, core: &RaftCore, storage: &mut Storage) {
         let first = core.commit_index() + 1;
         if self.read.is_none() && first < end && can_move(core, storage) {
             self.read_on(group, first, Vec::new(), storage);
         }
     }
 
-    fn read_on<D: Disk>(&mut self, group: GroupId, next: Index, records: Vec<u8>, storage: &mut Storage<D>) {
+    fn read_on(&mut self, group: GroupId, next: Index, records: Vec<u8>, storage: &mut Storage) {
         let bytes_max = storage.wal.rewrite_bytes_max();
         self.read = storage.read_entries(ReadOwner::Tail, group, next, bytes_max).ok();
         self.records = self.read.map_or_else(Vec::new, |_| records);
@@ -45,13 +45,7 @@ impl TailMover {
 
     /// Collects records that were read, and rewrites them once all have arrived. `read` is empty if the entries were
     /// replaced or are damaged.
-    pub(super) fn on_read<D: Disk>(
-        &mut self,
-        ticket: ReadTicket,
-        read: &[u8],
-        core: &RaftCore,
-        storage: &mut Storage<D>,
-    ) {
+    pub(super) fn on_read(&mut self, ticket: ReadTicket, read: &[u8], core: &RaftCore, storage: &mut Storage) {
         if self.read.take_if(|own| *own == ticket).is_none() {
             return;
         }
@@ -73,7 +67,7 @@ impl TailMover {
         if next <= core.last().index {
             self.read_on(GroupId(record::header(&records).group), next, records, storage);
         } else {
-            _ = storage.wal.rewrite(&records, &mut storage.disk); // or at a later tick
+            _ = storage.wal.rewrite(&records, &mut *storage.disk); // or at a later tick
         }
     }
 }

@@ -47,7 +47,7 @@ mod waiters;
 
 use ringraft_net::wire::{self, OperationRef, OutcomeRef, Position};
 use ringraft_raft::{EntryId, Index, NodeId, RaftCore};
-use ringraft_wal::{Disk, Wal, record};
+use ringraft_wal::{Wal, record};
 
 pub(crate) use self::proposals::Proposal;
 use self::proposals::Proposals;
@@ -145,11 +145,7 @@ impl Writes {
     ///
     /// # Errors
     /// The log has no space for the next entry. Its writes are still queued, for [`Self::refuse_full`].
-    pub(super) fn propose<D: Disk>(
-        &mut self,
-        replication: &mut Replication,
-        port: &mut AppendPort<'_, D>,
-    ) -> Result<(), LogFull> {
+    pub(super) fn propose(&mut self, replication: &mut Replication, port: &mut AppendPort<'_>) -> Result<(), LogFull> {
         self.pause.on_round(self.fence);
 
         while let Some(arrived_us) = self.proposals.first_arrived_us() {
@@ -173,19 +169,19 @@ impl Writes {
 
     /// Appends the entry `id` with the first `size.requests` queued requests, byte for byte. Their requesters then wait
     /// for that entry.
-    pub(super) fn append_entry<D: Disk>(
+    pub(super) fn append_entry(
         &mut self,
         id: EntryId,
         size: EntrySize,
         replication: &mut Replication,
-        port: &mut AppendPort<'_, D>,
+        port: &mut AppendPort<'_>,
     ) {
         replication.append_entry(id, size, port, |wal, proposed| {
             self.waiters.open(id, proposed);
 
             for proposal in self.proposals.drain(size.requests) {
                 let bytes = proposal.bytes();
-                wal.put(&request_prefix(bytes.len(), false));
+                wal.put(&request_prefix(bytes.len()));
                 wal.put(bytes);
                 self.waiters.push(proposal.requester, proposal.arrived_us, proposal.cost_bytes);
             }
@@ -448,7 +444,7 @@ pub(super) enum LogFull {
 }
 
 /// Checks that the log takes an entry whose record has `record_bytes`.
-fn check_space<D: Disk>(wal: &Wal<D>, limits: &TickLimits, record_bytes: usize) -> Result<(), LogFull> {
+fn check_space(wal: &Wal, limits: &TickLimits, record_bytes: usize) -> Result<(), LogFull> {
     if wal.has_room(record_bytes) && !wal.waits_for_space() {
         return Ok(());
     }

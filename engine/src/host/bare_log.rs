@@ -8,13 +8,12 @@ use ringraft_wal::{Durable, ValidConfig, Wal, WalError};
 use super::HostError;
 use super::threads::ShardThreads;
 use super::waiting::{Signal, ThisThread, in_glommio};
-use crate::config::NodeConfig;
-use crate::config::local::IoBackend;
+use crate::config::{IoBackend, NodeConfig};
 
 /// An open log and its disk.
 pub struct BareLog {
     /// The log.
-    pub wal: Wal<GlommioDisk>,
+    pub wal: Wal,
     /// Its disk.
     pub disk: GlommioDisk,
     signal: Signal,

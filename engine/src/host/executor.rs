@@ -52,8 +52,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_lite::future::{or, yield_now};
-use ringraft_net::internal::Connection;
-use ringraft_wal::glommio::{DiskCompletions, GlommioDisk};
+use ringraft_net::connection::Connection;
+use ringraft_wal::glommio::DiskCompletions;
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
@@ -199,7 +199,7 @@ impl DiskSignals {
 
 /// State shared by the tasks of one executor.
 pub(super) struct ShardHost {
-    pub(super) server: RefCell<ShardServer<GlommioDisk, ConnectionHandle>>,
+    pub(super) server: RefCell<ShardServer<ConnectionHandle>>,
 
     // The input of a turn.
     /// Raised when a turn is needed. However often that happens before the turn, there is only one.
@@ -237,7 +237,7 @@ impl ShardHost {
     /// # Errors
     /// An epoll set cannot be created.
     pub(super) fn new(
-        mut server: ShardServer<GlommioDisk, ConnectionHandle>,
+        mut server: ShardServer<ConnectionHandle>,
         repair: HostRepair,
         disk: DiskSignals,
         sockets: ShardSockets,

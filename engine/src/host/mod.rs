@@ -38,13 +38,12 @@ use tracing::{info, warn};
 use self::logging::audit::AuditLog;
 use self::machine::{clock, resources};
 use self::reload::{Reload, Reloader};
-use self::startup::{old_peers, start};
+use self::startup::start;
 use self::supervision::crash_record::CrashRecord;
 use self::supervision::service::Service;
 use self::supervision::signals;
 use self::threads::ShardThreads;
-use crate::config::local::IoBackend;
-use crate::config::{NodeConfig, Switch, ValidNodeConfig};
+use crate::config::{IoBackend, NodeConfig, Switch, ValidNodeConfig};
 use crate::data_dir::layout;
 use crate::exit;
 use crate::identity::{NodeIdentity, instances};
@@ -56,12 +55,13 @@ use crate::shard::lifecycle::shutdown::End;
 use crate::topology::Topology;
 use crate::topology::file::FileError;
 
+pub use self::bare_log::BareLog;
 pub use self::logging::standard_error;
-pub use self::machine::environment::{locked_bytes, on_all_cores, raise_limit, usable_cores};
+pub use self::machine::environment::{check_cores, locked_bytes, on_all_cores, raise_limit, usable_cores};
+pub use self::maintenance::reshard::change_shards;
 pub use self::maintenance::restore;
 pub use self::observer::{Observer, RoleChange};
 pub use self::supervision::watchdog;
-pub use crate::compat::try_io_uring;
 
 /// Why a node ended other than by a graceful stop.
 #[derive(Debug, thiserror::Error)]
@@ -238,7 +238,7 @@ pub fn run_as(
 ) -> Result<(), HostError> {
     end_on_panic();
     let stop = Arc::new(AtomicBool::new(false));
-    signals::stop_after(Duration::from_millis(config.local().stop_delay_ms), observer.stopping(), Arc::clone(&stop))
+    signals::stop_after(Duration::from_millis(config.stop_delay_ms), observer.stopping(), Arc::clone(&stop))
         .map_err(|error| HostError::Setup { what: "a signal handler", reason: error.to_string() })?;
     if config.open_network == Switch::Off
         && let Some(address) = config.open_address()
@@ -251,9 +251,9 @@ pub fn run_as(
     }
     let reloader = Reloader::new(reload, config.clone())?;
     let mut node = NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer)?;
-    old_peers::check(&config, &node)?;
 
     // A start that was refused above leaves the directory as it was. From here on, any end but a stop is a crash.
+    crate::identity::raise_format(&config)?;
     let crash_record = CrashRecord::begin(&config.data_dir);
     node.crashes = RecentCrashes::new(crash_record.crashes, clock::now_us());
     let node = Arc::new(node);
@@ -265,7 +265,7 @@ pub fn run_as(
         let (config, counters, node) = (Arc::clone(&config), counters.clone(), Arc::clone(&node));
         move |shard: u16, fallback| start::run(shard, fallback, config, Arc::clone(&counters[usize::from(shard)]), node)
     };
-    let executors = ShardThreads::start(&config, config.local().io_backend, run)?;
+    let executors = ShardThreads::start(&config, config.io_backend, run)?;
     let done = Arc::new(AtomicBool::new(false));
     let (mut service, watched) = (Service::of_environment(), Arc::clone(&node));
     let on_round = move || service.round(&watched);
@@ -329,7 +329,7 @@ struct NodeContext {
 }
 
 /// The stored oldest protocol version of the members. A node can do without it, because its peers know it too.
-fn kept_protocol(directory: &std::path::Path) -> Option<ringraft_net::internal::OldestProtocol> {
+fn kept_protocol(directory: &std::path::Path) -> Option<ringraft_net::wire::OldestProtocol> {
     crate::identity::protocol::read(directory).unwrap_or_else(|error| {
         let file = directory.join(layout::PROTOCOL);
         tracing::warn!(%error, file = %file.display(), "cannot read this file; the node writes it again from what its peers know");
@@ -386,7 +386,7 @@ impl NodeContext {
         let mut board = board.with_introductions(introductions);
         board.recall_protocol(kept_protocol(&data_directory));
         board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
-        board.zone.clone_from(&config.local().zone.0);
+        board.zone.clone_from(&config.zone.0);
         let budget_before = std::fs::read_to_string(data_directory.join(layout::BUDGET)).unwrap_or_default();
         board.start_as(
             data_directory.join(layout::DRAINED).exists(),

@@ -10,19 +10,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use ringraft_access::{Access, AuditEvent};
-use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
+use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::tls::Mode;
 
 use super::NodeContext;
 use super::logging::standard_error;
 use super::machine::clock::now_us;
 use crate::config::ValidNodeConfig;
-use crate::metrics::exposition::render_readings;
-use crate::metrics::readings::NodeReadings;
 use crate::metrics::record::Transition;
 use crate::metrics::requests::RequestStats;
-use crate::metrics::{NodeSample, ProcessSample};
+use crate::metrics::{NodeSample, ProcessSample, render};
 
 /// Passes a connection to the gateway. Returns `false` if too many connections already wait there.
 pub(super) type ToGateway = Arc<dyn Fn(TcpStream) -> bool + Send + Sync + RefUnwindSafe>;
@@ -37,10 +37,8 @@ pub struct Observer {
     /// The statistics of the gateway's requests.
     requests: Arc<Mutex<RequestStats>>,
     /// Whether the owner of this observer starts the node again if the node [asks for that](Self::is_restarting).
-    #[doc(hidden)]
     pub can_restart: bool,
     /// Gets the HTTP connections of shard 0, if the gateway shares its port.
-    #[doc(hidden)]
     pub to_gateway: Option<ToGateway>,
 }
 
@@ -54,21 +52,18 @@ impl Observer {
     }
 
     /// A flag that is set when the node is asked to stop.
-    #[doc(hidden)]
     #[must_use]
     pub fn stopping(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.stopping)
     }
 
     /// Whether the node has stopped by itself, to start with another number of shards.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_restarting(&self) -> bool {
         !self.stopping.load(Ordering::Relaxed) && self.node.get().is_some_and(|node| node.board().is_restarting())
     }
 
     /// Counts a request of the gateway.
-    #[doc(hidden)]
     pub fn record(&self, protocol: RequestProtocol, end: RequestEnd, time: RequestTime) {
         self.requests.lock().unwrap_or_else(PoisonError::into_inner).record(protocol, end, Some(time));
     }
@@ -82,25 +77,19 @@ impl Observer {
     #[must_use]
     pub fn metrics(&self) -> String {
         let Some(node) = self.node.get() else {
-            return render_readings(NodeReadings {
-                sample: NodeSample::new(Vec::new(), process()),
-                ..NodeReadings::default()
-            });
+            return render(NodeSample::new(Vec::new(), process()));
         };
         let certificate_ends_us = node.tls.keys().map_or(0, |keys| keys.expires().saturating_mul(1_000_000));
         let (plain_connections, plain_connections_ever) = node.tls.plain();
         let process = ProcessSample { certificate_ends_us, plain_connections, plain_connections_ever, ..process() };
         let board = node.board();
-        let (samples, readings) = (board.samples(), board.readings());
+        let samples = board.samples();
         let failures_survived = board.failures_survived();
         drop(board);
 
-        let mut requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        readings.iter().for_each(|shard| requests.add(&shard.requests));
-
-        let sample = NodeSample::new(samples, process);
-        let recent_crashes = node.crashes.count_at(now_us());
-        render_readings(NodeReadings { sample, readings, requests, failures_survived, recent_crashes })
+        let mut sample = NodeSample::new(samples, process);
+        sample.requests.add(&self.requests.lock().unwrap_or_else(PoisonError::into_inner));
+        render(NodeSample { failures_survived, recent_crashes: node.crashes.count_at(now_us()), ..sample })
     }
 
     /// The current access permissions. Before the node runs, only nodes have permissions, unless TLS is off.
@@ -160,24 +149,21 @@ fn booted_us() -> u64 {
 
 /// Reads this process's statistics from `/proc`. Missing values are 0.
 fn process() -> ProcessSample {
-    let stat = fs::read_to_string("/proc/self/stat").unwrap_or_default();
+    let stat = Stat::from_file("/proc/self/stat");
     let ticks_per_second = rustix::param::clock_ticks_per_second().max(1);
     let page_bytes = rustix::param::page_size() as u64;
     let open_fds = fs::read_dir("/proc/self/fd").map_or(0, |entries| entries.count() as u64);
-    let (cpu_us, start_us, resident_bytes) = of_stat(&stat, ticks_per_second, page_bytes)
+    let (cpu_us, start_us, resident_bytes) = stat
+        .map(|stat| of_stat(&stat, ticks_per_second, page_bytes))
         .map_or((0, 0, 0), |(cpu_us, started_us, resident)| (cpu_us, booted_us() + started_us, resident));
     let lines_left_out = standard_error::left_out();
     ProcessSample { cpu_us, resident_bytes, open_fds, start_us, lines_left_out, ..ProcessSample::default() }
 }
 
-/// Parses a `stat` line (proc(5)) into CPU time and start time after boot, in microseconds, and resident bytes.
-fn of_stat(stat: &str, ticks_per_second: u64, page_bytes: u64) -> Option<(u64, u64, u64)> {
-    // The second field is the name in parentheses, which may hold anything.
-    let (_, behind_name) = stat.rsplit_once(')')?;
-    let fields: Vec<&str> = behind_name.split_ascii_whitespace().collect();
-    let field = |number: usize| fields.get(number - 3)?.parse::<u64>().ok();
+/// The CPU time of a process and its start time after boot, in microseconds, and its resident bytes.
+fn of_stat(stat: &Stat, ticks_per_second: u64, page_bytes: u64) -> (u64, u64, u64) {
     let us = |ticks: u64| ticks * 1_000_000 / ticks_per_second;
-    Some((us(field(14)? + field(15)?), us(field(22)?), field(24)? * page_bytes))
+    (us(stat.utime + stat.stime), us(stat.starttime), stat.rss * page_bytes)
 }
 
 #[cfg(test)]
@@ -187,11 +173,12 @@ mod tests {
 
     #[test]
     fn the_line_of_a_process_is_read() {
-        let line =
-            "17 (a ) b) S 1 17 17 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 4 0 3000 1048576 300 18446744073709551615";
-        assert_eq!(of_stat(line, 100, 4_096), Some((3_000_000, 30_000_000, 1_228_800)));
-        assert_eq!(of_stat("17 (a) S 1", 100, 4_096), None);
-        assert_eq!(of_stat("", 100, 4_096), None);
+        let read = |line: &str| Stat::from_read(line.as_bytes()).ok().map(|stat| of_stat(&stat, 100, 4_096));
+        let begin = "17 (a ) b) S 1 17 17 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 4 0 3000 1048576 300";
+        let line = format!("{begin} 18446744073709551615{}", " 0".repeat(27));
+        assert_eq!(read(&line), Some((3_000_000, 30_000_000, 1_228_800)));
+        assert_eq!(read("17 (a) S 1"), None);
+        assert_eq!(read(""), None);
     }
 
     #[test]

@@ -20,7 +20,6 @@ use crate::shard::board::Reloaded;
 
 /// The key under which a warning is listed among the changed settings of a reload. The reply has no separate field for
 /// warnings.
-#[doc(hidden)]
 pub const RELOAD_WARNING: &str = "warning";
 
 /// The process's callbacks for reloading the configuration.
@@ -109,8 +108,7 @@ impl Reloader {
             }
             Err(problem) => Some(format!("its new configuration is not in effect. Correct it, and reload: {problem}")),
         };
-        board.tuning = Some(self.current.tuning());
-        board.zone.clone_from(&self.current.local().zone.0);
+        board.zone.clone_from(&self.current.zone.0);
         board.reloaded(asked.unwrap_or(0), live, outcome);
     }
 

@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use ringraft_net::internal::Connection;
+use ringraft_net::connection::Connection;
 use rustix::net::{Shutdown, shutdown};
 
 /// How often a process that ends tries to take a lock, with [`LOCK_PAUSE`] between the tries.

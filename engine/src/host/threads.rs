@@ -12,8 +12,7 @@ use tracing::error;
 
 use super::machine::environment;
 use super::{HostError, waiting};
-use crate::config::NodeConfig;
-use crate::config::local::IoBackend;
+use crate::config::{IoBackend, NodeConfig};
 
 type Ended = Result<(), HostError>;
 

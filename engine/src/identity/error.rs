@@ -53,6 +53,18 @@ pub enum IdentityError {
         /// The configured value.
         configured: String,
     },
+    /// A later release has run on the directory, and may have written what this one would misread.
+    #[error(
+        "{path} has format {format}, which a later release than {} has written. Nothing is damaged, so do not repair or \
+         replace the node: start it with that release",
+        env!("CARGO_PKG_VERSION")
+    )]
+    LaterRelease {
+        /// The directory.
+        path: PathBuf,
+        /// The format in its identity.
+        format: u64,
+    },
     /// The cluster to be joined has other settings.
     #[error(
         "the cluster has {key} = `{cluster}` but the configuration says `{configured}`: a node that joins must use the \
@@ -158,7 +170,7 @@ impl IdentityError {
             Self::NotInitialised { .. } | Self::AlreadyInitialised { .. } | Self::NotEmpty { .. } => exit::USAGE,
             Self::IdTooHigh { .. } | Self::OpenNetwork { .. } => exit::USAGE,
             Self::Mismatch { .. } | Self::OtherCluster { .. } | Self::IdRemoved { .. } => exit::IDENTITY_MISMATCH,
-            Self::Recovered { .. } => exit::IDENTITY_MISMATCH,
+            Self::Recovered { .. } | Self::LaterRelease { .. } => exit::IDENTITY_MISMATCH,
             Self::Damaged { .. } | Self::Restoring { .. } => exit::DATA_CORRUPT,
             Self::Locked { .. } => exit::LOCKED,
             Self::Io { .. } => exit::CANNOT_START,

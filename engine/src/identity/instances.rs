@@ -42,7 +42,7 @@ impl InstancesFile {
     }
 }
 
-/// Reads the stored instances. The result is empty if there is no file.
+/// Reads the stored instances. Old format: a directory of the first release has no such file, and then the result is empty.
 ///
 /// # Errors
 /// The file is damaged or cannot be read.

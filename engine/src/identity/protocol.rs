@@ -1,11 +1,11 @@
 //! `protocol.json` in the data directory: the oldest protocol version that any member speaks.
 //!
-//! `ports/cluster_protocol.rs` says how it is found. Releases up to 0.1.3 neither read nor write this file.
+//! `ports/cluster_protocol.rs` says how it is found. Old format: a directory of 0.1.3 or older has no such file.
 
 use std::io;
 use std::path::Path;
 
-use ringraft_net::internal::OldestProtocol;
+use ringraft_net::wire::OldestProtocol;
 use serde::{Deserialize, Serialize};
 
 use crate::config::digest_of;

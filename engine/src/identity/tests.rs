@@ -23,6 +23,55 @@ fn code(result: Result<NodeIdentity, IdentityError>) -> i32 {
 }
 
 #[test]
+fn a_directory_is_refused_once_a_later_release_has_opened_it() {
+    for has_log_directory in [false, true] {
+        let directory = tempfile::tempdir().unwrap();
+        let (data, log) = (directory.path().join("data"), directory.path().join("log"));
+        let config = config(&data, |config| {
+            config.init = true;
+            config.wal_dir = has_log_directory.then(|| log.clone());
+        });
+        drop(NodeIdentity::open(&config).unwrap());
+        raise_format(&config).unwrap();
+        drop(NodeIdentity::open(&config).expect("this release goes on opening it"));
+
+        // What the start of a later release does.
+        raise_format_to(&config, FORMAT + 1).unwrap();
+
+        let error = NodeIdentity::open(&config).unwrap_err();
+        assert!(error.to_string().contains("a later release"), "{error}");
+        assert_eq!(error.exit_code(), exit::IDENTITY_MISMATCH);
+        for path in [&data].into_iter().chain(&config.wal_dir) {
+            assert!(matches!(NodeIdentity::of_survivor(path), Err(IdentityError::LaterRelease { .. })), "{path:?}");
+        }
+    }
+}
+
+#[test]
+fn the_fields_of_a_later_release_are_not_taken_for_damage() {
+    let directory = tempfile::tempdir().unwrap();
+    let later = serde_json::json!({ "format": FORMAT + 1, "unheard_of": true });
+    std::fs::write(directory.path().join(FILE), later.to_string()).unwrap();
+    assert!(matches!(read(directory.path()), Err(IdentityError::LaterRelease { .. })));
+}
+
+/// A new peer protocol counts too, because new kinds of entries and new rules of commands come only with one.
+#[test]
+fn what_the_newest_release_does_not_know_raises_the_format_of_the_directory() {
+    // What 0.1.4 writes. Each release renews these.
+    let released_format = 2;
+    let released = (11, 2, [1, 1], 3);
+
+    let written = (
+        ringraft_net::wire::PROTOCOL_VERSION,
+        ringraft_wal::batch::VERSION,
+        crate::snapshot::VERSIONS,
+        crate::topology::FORMAT_MAX,
+    );
+    assert!(written == released || FORMAT > released_format, "raise FORMAT, and say so in the changelog");
+}
+
+#[test]
 fn a_node_is_created_once_and_found_again() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("node");
@@ -53,7 +102,7 @@ fn a_node_is_created_once_and_found_again() {
 #[test]
 fn a_new_node_does_not_inherit_a_record_of_the_protocol() {
     let directory = tempfile::tempdir().unwrap();
-    let left_over = ringraft_net::internal::OldestProtocol { epoch: 9, generation: 9, at_least: 9, at_most: 9 };
+    let left_over = ringraft_net::wire::OldestProtocol { epoch: 9, generation: 9, at_least: 9, at_most: 9 };
     protocol::write(directory.path(), left_over).unwrap();
     NodeIdentity::open(&config(directory.path(), init)).unwrap();
     assert_eq!(protocol::read(directory.path()).unwrap(), Some(protocol::of_new_node(false)));

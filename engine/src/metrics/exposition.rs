@@ -13,17 +13,16 @@ use prometheus_client::registry::{Registry, Unit};
 use super::group_requests::RequestKind;
 use super::histogram::Histogram;
 use super::list::{METRICS, Metric, MetricKind, Values};
-use super::readings::NodeReadings;
 use super::record::ReplicaState;
-use super::sample::by_reason;
+use super::sample::{NodeSample, by_reason};
 use crate::background::Task;
-pub use crate::compat::render;
 
 /// The `Content-Type` of the text.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 /// All metrics of a node as text.
-pub(crate) fn render_readings(node: NodeReadings) -> String {
+#[must_use]
+pub fn render(node: NodeSample) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(Exposition(node)));
     let mut out = String::with_capacity(64 << 10);
@@ -34,7 +33,7 @@ pub(crate) fn render_readings(node: NodeReadings) -> String {
 }
 
 #[derive(Debug)]
-struct Exposition(NodeReadings);
+struct Exposition(NodeSample);
 
 impl Collector for Exposition {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
@@ -42,7 +41,7 @@ impl Collector for Exposition {
     }
 }
 
-fn encode(metric: &Metric, node: &NodeReadings, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
+fn encode(metric: &Metric, node: &NodeSample, encoder: &mut DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
     let unit = match metric.unit() {
         "seconds" => Some(Unit::Seconds),
         "bytes" => Some(Unit::Bytes),
@@ -66,19 +65,20 @@ struct Family<'a, 'e> {
 }
 
 impl Family<'_, '_> {
-    fn write(mut self, node: &NodeReadings) -> Result<(), fmt::Error> {
+    fn write(mut self, node: &NodeSample) -> Result<(), fmt::Error> {
         match self.metric.values {
             Values::Node(number) => self.plain(number(node)),
             Values::NodeAndGroups(of_node, of_group) => {
                 self.plain(of_node(node))?;
-                node.groups().into_iter().try_for_each(|group| self.of_group(group.group, of_group(group)))
+                node.groups().into_iter().try_for_each(|group| self.of_group(group.status.group, of_group(group)))
             }
             Values::Groups(number) => {
-                node.groups().into_iter().try_for_each(|group| self.of_group(group.group, number(group)))
+                node.groups().into_iter().try_for_each(|group| self.of_group(group.status.group, number(group)))
             }
             Values::Followers(number) => {
                 let groups = node.groups().into_iter();
-                let mut followers = groups.flat_map(|group| group.followers.iter().map(move |one| (group.group, one)));
+                let mut followers =
+                    groups.flat_map(|group| group.followers.iter().map(move |one| (group.status.group, one)));
                 followers.try_for_each(|(group, follower)| {
                     let labels = [("group", u64::from(group)), ("follower", follower.node)];
                     self.labelled(&labels, number(follower))
@@ -86,23 +86,20 @@ impl Family<'_, '_> {
             }
             Values::Shards(number) => {
                 let mut shards = node.shards.iter();
-                shards.try_for_each(|shard| self.labelled(&[("shard", shard.shard)], number(shard)))
+                shards.try_for_each(|shard| self.labelled(&[("shard", shard.status.shard)], number(shard)))
             }
-            Values::ShardsReadings(number) => node.shards.iter().enumerate().try_for_each(|(position, shard)| {
-                self.labelled(&[("shard", shard.shard)], node.readings.get(position).map_or(0, number))
-            }),
             Values::Reasons(tally) => {
                 by_reason(tally(node)).try_for_each(|(reason, count)| self.labelled(&[("reason", reason)], count))
             }
             Values::GroupReasons => node.groups().into_iter().try_for_each(|group| {
                 by_reason(&group.tally).try_for_each(|(reason, count)| {
-                    self.labelled(&[("group", group.group.to_string()), ("reason", reason.to_owned())], count)
+                    self.labelled(&[("group", group.status.group.to_string()), ("reason", reason.to_owned())], count)
                 })
             }),
             Values::GroupRequests => node.groups().into_iter().try_for_each(|group| {
-                let counts = node.requests_of(group.group);
+                let counts = group.requests;
                 RequestKind::ALL.into_iter().try_for_each(|(kind, name)| {
-                    let labels = [("group", group.group.to_string()), ("kind", name.to_owned())];
+                    let labels = [("group", group.status.group.to_string()), ("kind", name.to_owned())];
                     self.labelled(&labels, counts[kind as usize])
                 })
             }),
@@ -110,10 +107,10 @@ impl Family<'_, '_> {
                 .into_iter()
                 .try_for_each(|state| self.labelled(&[("state", state.name())], node.sums.states[state as usize])),
             Values::Tasks => Task::ALL.into_iter().try_for_each(|(task, name)| {
-                self.labelled(&[("task", name)], node.sum_readings(|shard| shard.background_us[task as usize]))
+                self.labelled(&[("task", name)], node.sum(|shard| shard.background_us[task as usize]))
             }),
             Values::Info => {
-                let id = node.shards.first().map_or(0, |shard| shard.node);
+                let id = node.shards.first().map_or(0, |shard| shard.status.node);
                 let version = env!("CARGO_PKG_VERSION").to_owned();
                 self.labelled(&[("node", id.to_string()), ("version", version)], 1)
             }

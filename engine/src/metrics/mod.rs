@@ -13,23 +13,20 @@
 //! [`GROUPS_MAX`] and by the numbers of nodes and shards.
 //! The metrics are declared in `list.rs` and documented in `tools/docs/metrics.md`.
 
-pub mod counters;
 pub(crate) mod crashes;
 pub mod exposition;
 pub(crate) mod group_requests;
 pub mod histogram;
 pub mod list;
-pub(crate) mod readings;
 pub mod record;
 pub(crate) mod requests;
 pub mod sample;
 pub(crate) mod slow_flushes;
 pub(crate) mod timeline;
 
-pub use self::exposition::CONTENT_TYPE;
+pub use self::exposition::{CONTENT_TYPE, render};
 pub use self::list::{METRICS, Metric, MetricKind};
 pub use self::sample::{GROUPS_MAX, NodeSample, ProcessSample, ShardSample};
-pub use crate::compat::render;
 
 #[cfg(test)]
 mod tests;

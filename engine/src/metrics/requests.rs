@@ -1,6 +1,6 @@
 //! Rate, errors and latency of requests, by protocol.
 
-use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
+use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::wire::OutcomeRef;
 
 use super::histogram::Histogram;

@@ -2,13 +2,17 @@
 //!
 //! Invariants: a sample is bounded: groups beyond [`GROUPS_MAX`] appear only in sums and maxima. The counters of a
 //! running node never decrease, even when replicas are dropped.
-//! A sample is an immutable copy.
+//! A sample is an immutable copy. It holds the status, and adds only what that lacks.
 
 use std::sync::Arc;
 
-use super::counters::{Counters, RoomStatus, WalStatus};
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
+
+use super::group_requests::RequestCounts;
 use super::histogram::Maximum;
 use super::record::{Latencies, Rejection, ReplicaState, Tally};
+use super::requests::RequestStats;
+use crate::background::TaskTimes;
 
 /// The most groups for which a shard shows per-group series.
 pub const GROUPS_MAX: usize = 64;
@@ -27,36 +31,16 @@ pub struct FollowerSample {
 }
 
 /// One replica.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct GroupSample {
-    /// The group.
-    pub group: u32,
+    /// What the status says of it.
+    pub status: ReplicaReport,
     /// The replica's role.
     pub state: ReplicaState,
-    /// Current term.
-    pub term: u64,
-    /// The leader's node, 0: none is known.
-    pub leader: u64,
-    /// First entry of the log.
-    pub first_index: u64,
-    /// Last entry of the log.
-    pub last_index: u64,
-    /// Highest entry durable on this disk.
-    pub durable_index: u64,
-    /// Highest committed entry known here.
-    pub commit_index: u64,
-    /// Highest applied entry.
-    pub applied_index: u64,
-    /// The last entry in the newest durable snapshot, 0: there is none.
-    pub snapshot_index: u64,
     /// 0: nothing, 1: takes a snapshot, 2: sends one, 3: receives one, 4: installs one.
     pub snapshot_state: u64,
-    /// Requests waiting.
-    pub waiting: u64,
-    /// Keys.
-    pub keys: u64,
-    /// Open sessions.
-    pub sessions: u64,
+    /// The requests that it has accepted.
+    pub(crate) requests: RequestCounts,
     /// The replica's counters.
     pub tally: Tally,
     /// The followers, if this replica leads.
@@ -67,7 +51,7 @@ impl GroupSample {
     /// Entries that are committed and not applied.
     #[must_use]
     pub fn apply_lag(&self) -> u64 {
-        self.commit_index.saturating_sub(self.applied_index)
+        self.status.commit_index.saturating_sub(self.status.last_applied)
     }
 }
 
@@ -114,52 +98,40 @@ impl GroupSums {
 }
 
 /// The sample that one shard publishes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ShardSample {
-    /// The node.
-    pub node: u64,
-    /// The shard.
-    pub shard: u16,
+    /// The status, without its lists of groups and nodes.
+    pub status: ShardReport,
     /// The first [`GROUPS_MAX`] replicas, by group.
     pub groups: Vec<GroupSample>,
     /// Sums and maxima over all replicas.
     pub sums: GroupSums,
     /// Counters of all replicas since the start.
     pub tally: Tally,
-    /// Counts since the start.
-    pub counters: Counters,
     /// Histograms since the start.
     pub latencies: Latencies,
     /// The most requests that waited in a single group.
     pub waiting_max: Maximum,
-    /// The write-ahead log.
-    pub wal: WalStatus,
     /// Bytes of the log's cache.
     pub wal_cache_bytes: u64,
     /// Flushes in flight.
     pub flushes_in_flight: u64,
-    /// Open client connections.
-    pub clients: u64,
-    /// Established links to peers.
-    pub peers_connected: u64,
     /// Unsent bytes in the longest queue to a peer.
     pub peer_queue_bytes: u64,
-    /// Messages to peers dropped at the bound of a queue.
-    pub peer_messages_dropped: u64,
-    /// Epoch of the topology it acts on.
-    pub topology_epoch: u64,
-    /// Whether its flushes have stopped.
-    pub disk_stalled: bool,
-    /// Whether its flushes are far slower than those of the other nodes.
-    pub disk_slow: bool,
-    /// The space of the shard and its node.
-    pub room: RoomStatus,
-    /// Its damaged files that are not replaced yet.
-    pub damaged_files: u64,
-    /// The progress of its repair: the nodes that it waits for, and the groups that have not caught up.
-    pub repair: Option<(u64, u64)>,
-    /// The number of its warnings.
-    pub warnings: u64,
+    /// How far the time of a log is behind the clocks, at most.
+    pub log_time_behind_ms: u64,
+    /// Whether a drain is in force. The status says so only once the drain is stored.
+    pub is_drained: bool,
+    /// How many further nodes may fail before a group of this shard loses its majority.
+    pub failures_survived: u32,
+    /// Elections that no handover has asked for.
+    pub unplanned_elections: u64,
+    /// When a backup has last read its final group here, in milliseconds since 1970, or 0.
+    pub backup_ms: u64,
+    /// The CPU time of the shard's thread. It is 0 if the host measures none.
+    pub cpu_us: u64,
+    pub(crate) background_us: TaskTimes,
+    pub(crate) requests: RequestStats,
 }
 
 /// Statistics of the process as a whole.
@@ -196,6 +168,12 @@ pub struct NodeSample {
     pub latencies: Latencies,
     /// The process.
     pub process: ProcessSample,
+    /// The request statistics of the shards and of the gateway.
+    pub(crate) requests: RequestStats,
+    /// How many further nodes may fail before any group loses its majority.
+    pub(crate) failures_survived: u32,
+    /// The node's crashes in a row. No shard has to run for this, so it is known from the start.
+    pub(crate) recent_crashes: u32,
 }
 
 impl NodeSample {
@@ -207,6 +185,7 @@ impl NodeSample {
             node.sums.add(&shard.sums);
             node.tally.add(&shard.tally);
             node.latencies.add(&shard.latencies);
+            node.requests.add(&shard.requests);
         }
         node.shards = shards;
         node
@@ -216,7 +195,7 @@ impl NodeSample {
     #[must_use]
     pub fn groups(&self) -> Vec<&GroupSample> {
         let mut groups: Vec<_> = self.shards.iter().flat_map(|shard| &shard.groups).collect();
-        groups.sort_unstable_by_key(|group| group.group);
+        groups.sort_unstable_by_key(|group| group.status.group);
         groups.truncate(NODE_GROUPS_MAX);
         groups
     }
@@ -224,7 +203,7 @@ impl NodeSample {
     /// The replica of group 0, which keeps the cluster's topology and of which every node is a member.
     #[must_use]
     pub fn control_group(&self) -> Option<&GroupSample> {
-        self.shards.iter().flat_map(|shard| &shard.groups).find(|group| group.group == 0)
+        self.shards.iter().flat_map(|shard| &shard.groups).find(|group| group.status.group == 0)
     }
 
     /// The sum of a number over shards.

@@ -4,65 +4,47 @@ use std::fmt::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::counters::{Counters, LatencyStatus, WalStatus};
-use super::exposition::render_readings;
+use ringraft_net::status_report::{Counters, ReplicaReport, ShardReport, WalReport};
+
 use super::list::{METRICS, MetricKind};
-use super::readings::{NodeReadings, ShardReadings};
 use super::record::{Recorder, Rejection, ReplicaState, Tally};
 use super::sample::{FollowerSample, GROUPS_MAX, GroupSample, GroupSums, NodeSample, ProcessSample, ShardSample};
 use super::{Metric, render};
-
-const WAL: WalStatus = WalStatus {
-    durable_sequence: 0,
-    flushes: 5,
-    flush_latency: LatencyStatus { count: 0, sum_us: 0, max_us: 0 },
-    bytes_written: 0,
-    record_bytes: 0,
-    segments: 0,
-    pool_free: 0,
-    full: false,
-    pool_empty: 0,
-};
 
 fn shard(number: u16, groups: &[GroupSample], recorder: &Recorder) -> Arc<ShardSample> {
     let mut sums = GroupSums::default();
     for group in groups {
         sums.states[group.state as usize] += 1;
-        sums.without_leader += u64::from(group.leader == 0);
-        sums.keys += group.keys;
+        sums.without_leader += u64::from(group.status.leader.is_none());
+        sums.keys += group.status.keys;
         sums.apply_lag_max = sums.apply_lag_max.max(group.apply_lag());
         let lags = group.followers.iter().map(|follower| follower.lag);
         sums.follower_lag_max = lags.fold(sums.follower_lag_max, u64::max);
     }
-    Arc::new(ShardSample {
+    let status = ShardReport {
         node: 3,
         shard: number,
+        counters: Counters { reads: 7, ..Counters::default() },
+        wal: WalReport { flushes: 5, ..WalReport::default() },
+        clients: 2,
+        peers_connected: vec![1, 2],
+        topology_epoch: 1,
+        ..ShardReport::default()
+    };
+    Arc::new(ShardSample {
+        status,
         groups: groups.iter().take(GROUPS_MAX).cloned().collect(),
         sums,
         tally: recorder.tally,
-        counters: Counters { reads: 7, ..Counters::default() },
         latencies: recorder.latencies.clone(),
         waiting_max: recorder.waiting.clone(),
-        wal: WAL,
-        wal_cache_bytes: 0,
-        flushes_in_flight: 0,
-        clients: 2,
-        peers_connected: 2,
-        peer_queue_bytes: 0,
-        peer_messages_dropped: 0,
-        topology_epoch: 1,
-        disk_stalled: false,
-        damaged_files: 0,
-        repair: None,
-        disk_slow: false,
-        room: super::counters::RoomStatus::default(),
-        warnings: 0,
+        ..ShardSample::default()
     })
 }
 
 fn group(group: u32, state: ReplicaState, commits: u64) -> GroupSample {
-    let tally = Tally { commits, ..Tally::default() };
-    GroupSample { group, state, term: 4, commit_index: 12, applied_index: 10, tally, ..GroupSample::default() }
+    let status = ReplicaReport { group, term: 4, commit_index: 12, last_applied: 10, ..ReplicaReport::default() };
+    GroupSample { status, state, tally: Tally { commits, ..Tally::default() }, ..GroupSample::default() }
 }
 
 /// A node of two shards that leads group 1 and follows in group 0.
@@ -73,7 +55,7 @@ fn node() -> NodeSample {
     recorder.latencies.commit.record(900);
     recorder.latencies.commit.record(2_500_000);
     let mut led = group(1, ReplicaState::Leader, 5);
-    led.leader = 3;
+    led.status.leader = Some(3);
     led.tally.reject(Rejection::Overloaded);
     led.followers = vec![FollowerSample { node: 1, lag: 0, state: 1 }, FollowerSample { node: 2, lag: 40, state: 2 }];
     let shards = vec![
@@ -144,14 +126,14 @@ fn the_text_has_the_node_and_each_group() {
 
 #[test]
 fn each_shard_shows_its_cpu_time_and_each_group_its_requests() {
-    let of_shard = |cpu_us, group, counts| ShardReadings {
-        cpu_us,
-        group_requests: Arc::new([(group, counts)].into()),
-        ..ShardReadings::default()
-    };
-    let readings = vec![of_shard(250_000, 0, [0, 3]), of_shard(7_500_000, 1, [50_000, 1])];
+    let mut node = node();
+    for (shard, (cpu_us, requests)) in node.shards.iter_mut().zip([(250_000, [0, 3]), (7_500_000, [50_000, 1])]) {
+        let shard = Arc::make_mut(shard);
+        shard.cpu_us = cpu_us;
+        shard.groups[0].requests = requests;
+    }
 
-    let text = render_readings(NodeReadings { sample: node(), readings, ..NodeReadings::default() });
+    let text = render(node);
     for line in [
         "# TYPE ringraft_shard_cpu_seconds counter",
         "ringraft_shard_cpu_seconds_total{shard=\"0\"} 0.25",

@@ -50,13 +50,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ringraft_access::{Caller, Usages};
-use ringraft_net::internal::RequestProtocol;
 use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
+use ringraft_net::protocols::RequestProtocol;
+use ringraft_net::status_report::Counters;
 use ringraft_net::wire::{AdminReply, OutcomeRef, ReplyRef};
 use ringraft_raft::GroupId;
 
 use self::audit::Audit;
-use crate::metrics::readings::ShardCounters;
 
 pub(crate) use self::reply_queue::{
     Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, SHARES, ScanCursor, Then,
@@ -434,7 +434,7 @@ impl Clients {
     }
 
     /// Replies to an operator.
-    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &AdminReply, counters: &mut ShardCounters) {
+    pub(crate) fn reply_admin(&mut self, requester: Requester, reply: &AdminReply, counters: &mut Counters) {
         counters.replies += 1;
         reply.append_frame(self.outgoing(requester.connection), requester.correlation);
     }

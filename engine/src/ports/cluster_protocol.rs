@@ -4,14 +4,13 @@
 //! restarts while another one is down has no link to that node. So the nodes keep what any of them has found out. Each
 //! stores it in `protocol.json`, and sends it to its peers.
 //!
-//! Three nodes are upgraded from protocol 9 to 11, one after the other:
+//! Three nodes that have all stored protocol 11 are upgraded to a protocol 12, one after the other:
 //!
-//! | a shard has links | so the oldest version is |
+//! | a shard of an upgraded node has links | so the oldest version is |
 //! |---|---|
-//! | to no node yet | 7 to 11: anything that this build talks with |
-//! | to one node of protocol 9 | 7 to 9: the other node may be older still |
-//! | to both nodes, of protocol 9 and 11 | 9 |
-//! | to both nodes, of protocol 11 | 11, and it stays so whichever nodes restart or are down |
+//! | to one node of protocol 11 | 11, as before |
+//! | to one node of protocol 12, while the other is down | 11, because that one may not be upgraded |
+//! | to both nodes, of protocol 12 | 12, and it stays so whichever nodes restart or are down |
 //!
 //! Invariants:
 //! - One link to an older node lowers the bounds. Only links to all members at once raise them.
@@ -19,8 +18,11 @@
 //! - A node that nobody has linked to yet does not count if it joins, or if it founds a cluster with nodes of this
 //!   build. It has applied nothing, and the manual forbids adding a node of an older release.
 
-use ringraft_net::internal::OldestProtocol;
-use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
+use ringraft_net::wire::{OldestProtocol, PROTOCOL_VERSION};
+
+/// The lower bound while nothing is known: the oldest version that 0.1.4 talks with. It is not the oldest that this build
+/// talks with, because 0.1.4 gets this value too, and would take a higher one for proof that no member is older.
+const NOTHING_KNOWN: u16 = 7;
 
 /// What a shard's links show at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +42,7 @@ pub(crate) struct ClusterProtocol(OldestProtocol);
 /// The default knows nothing, and gives way to whatever a peer knows.
 impl Default for ClusterProtocol {
     fn default() -> Self {
-        Self(OldestProtocol { epoch: 0, generation: 0, at_least: PROTOCOL_VERSION_BEFORE, at_most: PROTOCOL_VERSION })
+        Self(OldestProtocol { epoch: 0, generation: 0, at_least: NOTHING_KNOWN, at_most: PROTOCOL_VERSION })
     }
 }
 
@@ -69,14 +71,9 @@ impl ClusterProtocol {
         self.0
     }
 
-    /// Whether every member understands what the version `since` introduced.
+    /// Whether every member understands what the version `since` introduced, so that a log may hold it.
     pub(crate) fn all_understand(self, since: u16) -> bool {
         self.0.at_least >= since
-    }
-
-    /// Whether some member is known to run a release from before the version `since`.
-    pub(crate) fn any_lacks(self, since: u16) -> bool {
-        self.0.at_most < since
     }
 
     /// Takes over what another shard or node knows, if that is newer.
@@ -100,7 +97,7 @@ impl ClusterProtocol {
             (sighting.oldest, sighting.oldest)
         } else if sighting.oldest < PROTOCOL_VERSION || known.at_most > PROTOCOL_VERSION {
             // A founder that has assumed its own release of all others was wrong, and knows nothing of the unseen ones.
-            let at_least = if known.epoch == 0 { PROTOCOL_VERSION_BEFORE } else { known.at_least };
+            let at_least = if known.epoch == 0 { NOTHING_KNOWN } else { known.at_least };
             (at_least.min(sighting.oldest), known.at_most.min(sighting.oldest))
         } else {
             return;
@@ -163,6 +160,13 @@ mod tests {
             merged(upgraded, seen(founder, 1, OWN, true)).all_understand(OWN),
             "what was seen beats what is assumed"
         );
+    }
+
+    #[test]
+    fn a_node_without_a_record_claims_nothing_that_the_release_before_would_rely_on() {
+        for known in [ClusterProtocol::of_upgraded_node(1), ClusterProtocol::of_new_node(true)] {
+            assert!(!seen(known, 1, OWN, false).all_understand(8));
+        }
     }
 
     #[test]

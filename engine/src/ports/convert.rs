@@ -1,11 +1,9 @@
 //! Converts between the Raft core's messages and wire messages, field by field.
 
-use ringraft_net::internal::HealthReport;
-use ringraft_net::wire::{Condition, PeerBody, PeerMessage};
+use ringraft_net::wire::{PeerBody, PeerMessage};
 use ringraft_raft::{AppendResult, EntryId, GroupId, Index, Message, Term};
 
 use super::protocol_error::PeerError;
-use crate::capacity;
 
 /// The head of an AppendEntries with entries.
 #[derive(Clone, Copy, Debug)]
@@ -86,47 +84,6 @@ pub(crate) fn append_from_wire(message: &PeerMessage) -> Result<(GroupId, Append
         }
         other => Err(PeerError::NoAppend(other)),
     }
-}
-
-/// The free space that a `Condition` reports while writes must wait. One byte says that the disk is not full, but
-/// leaves no space for new writes.
-const WAITING_SPACE_BYTES: i64 = 1;
-
-/// A health report for a peer of protocol 7.
-pub(crate) fn to_condition(report: &HealthReport) -> Condition {
-    let space_bytes_max = if report.credit_bytes == 0 { WAITING_SPACE_BYTES } else { i64::MAX };
-    Condition {
-        sent_us: report.sent_us,
-        echo_us: report.echo_us,
-        unix_ms: report.unix_ms,
-        memory_bytes: report.memory_bytes,
-        memory_budget_bytes: report.memory_budget_bytes,
-        memory_room_bytes: report.free_memory_bytes,
-        disk_room_bytes: report.free_space_bytes.min(space_bytes_max),
-        flush_us: report.flush_us,
-        flushed_bytes: report.flushed_bytes,
-        is_fit: report.is_fit,
-    }
-}
-
-/// The health report of a peer of protocol 7, which has `shards` shards.
-pub(crate) fn from_condition(condition: &Condition, shards: u16) -> HealthReport {
-    let report = HealthReport {
-        sent_us: condition.sent_us,
-        echo_us: condition.echo_us,
-        unix_ms: condition.unix_ms,
-        memory_bytes: condition.memory_bytes,
-        memory_budget_bytes: condition.memory_budget_bytes,
-        free_memory_bytes: condition.memory_room_bytes,
-        free_space_bytes: condition.disk_room_bytes,
-        credit_bytes: 0,
-        largest_snapshot_bytes: u64::MAX,
-        flush_us: condition.flush_us,
-        flushed_bytes: condition.flushed_bytes,
-        is_fit: condition.is_fit,
-    };
-    let spare_bytes = if condition.disk_room_bytes == WAITING_SPACE_BYTES { 0 } else { i64::MAX };
-    HealthReport { credit_bytes: capacity::credit_bytes(&report, spare_bytes, shards), ..report }
 }
 
 #[cfg(test)]

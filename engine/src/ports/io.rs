@@ -11,23 +11,21 @@
 //!
 //! Invariant: after a fatal error nothing more is sent or answered. The host ends the process.
 
-use ringraft_net::internal::RequestTime;
+use ringraft_net::protocols::RequestTime;
+use ringraft_net::status_report::Counters;
 use ringraft_net::wire::{self, OutcomeRef, Position};
 use ringraft_raft::{GroupId, NodeId, Term};
-use ringraft_wal::Disk;
 
 use super::clients::{Clients, Requester};
 use super::losses::Losses;
 use super::peers::Peers;
 
 use super::settings::SnapshotSettings;
-use super::settings::Tuning;
 use super::storage::Storage;
 use super::warnings::Warnings;
 use crate::background::stagger::Stagger;
 use crate::background::{Background, Pace};
 use crate::capacity::Capacity;
-use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::{Recorder, Rejection, Tally};
 use crate::rounds::{RoundEvent, Rounds};
 use crate::state_machine::Applied;
@@ -90,13 +88,12 @@ pub(crate) struct Proposed {
 }
 
 /// Everything that the groups of a shard share.
-pub(crate) struct Io<D: Disk> {
-    pub(crate) storage: Storage<D>,
+pub(crate) struct Io {
+    pub(crate) storage: Storage,
     pub(crate) clients: Clients,
     pub(crate) peers: Peers,
-    pub(crate) counters: ShardCounters,
+    pub(crate) counters: Counters,
     pub(crate) metrics: Recorder,
-    pub(crate) tuning: Tuning,
     /// Decides when queued requests become entries.
     pub(crate) rounds: Rounds,
     /// Decides when long tasks run.
@@ -117,7 +114,7 @@ pub(crate) struct Io<D: Disk> {
     pub(crate) more_work: bool,
 }
 
-impl<D: Disk> Io<D> {
+impl Io {
     /// The latest time that the host reported.
     pub(crate) fn now(&self) -> Now {
         Now { clock_us: self.now_us, unix_ms: self.unix_ms }
@@ -152,13 +149,13 @@ impl<D: Disk> Io<D> {
     }
 
     /// The port for appending entries. `tally` holds the counts of the replica.
-    pub(crate) fn append_port<'a>(&'a mut self, tally: &'a mut Tally) -> AppendPort<'a, D> {
+    pub(crate) fn append_port<'a>(&'a mut self, tally: &'a mut Tally) -> AppendPort<'a> {
         let Self { storage, capacity, counters, metrics, now_us, .. } = self;
         AppendPort { storage, capacity, counters, metrics, tally, now_us: *now_us }
     }
 
     /// The port for taking, sending and receiving snapshots.
-    pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_, D> {
+    pub(crate) fn snapshot_port(&mut self) -> SnapshotPort<'_> {
         let Self { storage, peers, snapshots, capacity, counters, warnings, background, .. } = self;
         SnapshotPort { storage, peers, budget: snapshots, capacity, counters, warnings, background }
     }
@@ -169,7 +166,7 @@ impl<D: Disk> Io<D> {
     }
 
     /// The port for applying entries.
-    pub(crate) fn apply_port<'a>(&'a mut self, tally: &'a mut Tally) -> ApplyPort<'a, D> {
+    pub(crate) fn apply_port<'a>(&'a mut self, tally: &'a mut Tally) -> ApplyPort<'a> {
         let now = self.now();
         let Self { storage, capacity, clients, counters, metrics, rounds, .. } = self;
         ApplyPort { storage, capacity, replies: Replies { clients, counters, metrics, rounds, tally, now } }
@@ -177,23 +174,23 @@ impl<D: Disk> Io<D> {
 }
 
 /// Lets a replica apply entries. It writes replies while the bytes of an entry are borrowed from the WAL.
-pub(crate) struct ApplyPort<'a, D: Disk> {
-    pub(crate) storage: &'a mut Storage<D>,
+pub(crate) struct ApplyPort<'a> {
+    pub(crate) storage: &'a mut Storage,
     pub(crate) capacity: &'a mut Capacity,
     pub(crate) replies: Replies<'a>,
 }
 
 /// Lets a replica append entries to the log and count them.
-pub(crate) struct AppendPort<'a, D: Disk> {
-    pub(crate) storage: &'a mut Storage<D>,
+pub(crate) struct AppendPort<'a> {
+    pub(crate) storage: &'a mut Storage,
     pub(crate) capacity: &'a Capacity,
-    pub(crate) counters: &'a mut ShardCounters,
+    pub(crate) counters: &'a mut Counters,
     pub(crate) metrics: &'a mut Recorder,
     tally: &'a mut Tally,
     pub(crate) now_us: u64,
 }
 
-impl<D: Disk> AppendPort<'_, D> {
+impl AppendPort<'_> {
     /// Starts to time an entry.
     pub(crate) fn entry_begun(&mut self, group: GroupId, index: u64) -> Proposed {
         Proposed { at_us: self.now_us, number: self.metrics.timeline.begun(group.0, index, self.now_us) }
@@ -208,12 +205,12 @@ impl<D: Disk> AppendPort<'_, D> {
 }
 
 /// Lets a replica move snapshots between its disk and its peers, within the budget of the shard.
-pub(crate) struct SnapshotPort<'a, D: Disk> {
-    pub(crate) storage: &'a mut Storage<D>,
+pub(crate) struct SnapshotPort<'a> {
+    pub(crate) storage: &'a mut Storage,
     pub(crate) peers: &'a mut Peers,
     pub(crate) budget: &'a mut Budget,
     pub(crate) capacity: &'a mut Capacity,
-    pub(crate) counters: &'a mut ShardCounters,
+    pub(crate) counters: &'a mut Counters,
     pub(crate) warnings: &'a mut Warnings,
     pub(crate) background: &'a mut Background,
 }
@@ -221,7 +218,7 @@ pub(crate) struct SnapshotPort<'a, D: Disk> {
 /// Lets a replica reply to clients. It counts every reply.
 pub(crate) struct Replies<'a> {
     pub(crate) clients: &'a mut Clients,
-    pub(crate) counters: &'a mut ShardCounters,
+    pub(crate) counters: &'a mut Counters,
     metrics: &'a mut Recorder,
     rounds: &'a mut Rounds,
     tally: &'a mut Tally,

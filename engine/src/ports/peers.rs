@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_net::internal::{HealthReport, STANDING_SINCE};
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::{GroupId, Message, NodeId};
 
 use super::cluster_protocol::{ClusterProtocol, Sighting};
@@ -17,7 +17,6 @@ use super::convert;
 use super::heartbeats::HeartbeatBatch;
 use super::peer_table::PeerTable;
 use super::promise::LeasePromise;
-use super::rules;
 
 #[derive(Debug)]
 struct Peer {
@@ -152,16 +151,6 @@ impl Peers {
     /// The protocol version of the latest link to `node`; `None` if there was no link yet.
     pub(crate) fn protocol(&self, node: NodeId) -> Option<u16> {
         self.peers.iter().find(|peer| peer.node == node).map(|peer| peer.protocol).filter(|protocol| *protocol > 0)
-    }
-
-    /// Whether `node` is known to understand what the protocol version `since` introduced.
-    pub(crate) fn understands(&self, node: NodeId, since: u16) -> bool {
-        self.protocol(node) >= Some(since)
-    }
-
-    /// Whether every member understands what the protocol version `since` introduced, so that a log may hold it.
-    pub(crate) fn all_understand(&self, since: u16) -> bool {
-        rules::all_understand(since, self.cluster_protocol, self.peers.iter().map(|peer| peer.protocol))
     }
 
     /// What the links show now, in the topology `epoch`. A link that is down shows nothing, because its node may return
@@ -320,19 +309,20 @@ impl Peers {
         }
     }
 
-    /// Queues this shard's health report, in the form that the peer reads.
+    /// Queues this shard's health report.
     pub(crate) fn send_health(&mut self, to: NodeId, report: HealthReport) {
         let report = HealthReport { echo_us: self.table.echo_us(to), ..report };
-        if self.understands(to, STANDING_SINCE) {
-            self.push(to, |out| _ = report.append_frame(out));
-        } else {
-            self.send_since(wire::PROTOCOL_VERSION_BEFORE, to, |out| convert::to_condition(&report).append_frame(out));
-        }
+        self.send_frame(to, |out| report.append_frame(out));
+    }
+
+    /// Queues a frame that every peer understands.
+    pub(crate) fn send_frame(&mut self, to: NodeId, append_frame: impl FnOnce(&mut Vec<u8>) -> usize) {
+        self.send_since(wire::PROTOCOL_VERSION_BEFORE, to, append_frame);
     }
 
     /// Queues a frame that the protocol version `since` introduced, unless the peer may speak an older one.
     pub(crate) fn send_since(&mut self, since: u16, to: NodeId, append_frame: impl FnOnce(&mut Vec<u8>) -> usize) {
-        if self.understands(to, since) {
+        if self.protocol(to) >= Some(since) {
             self.push(to, |out| _ = append_frame(out));
         }
     }

@@ -3,10 +3,9 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 pub(crate) use self::sound::{CLOCKS_APART_MS, MajorityClocks};
-use super::cluster_protocol::ClusterProtocol;
 
 pub(crate) fn agreed_time(own_ms: u64, clocks: &MajorityClocks) -> u64 {
     if is_active(Mutant::OwnClockBelieved) { own_ms } else { sound::agreed_time(own_ms, clocks) }
@@ -31,13 +30,6 @@ pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
 
 pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool {
     !is_active(Mutant::RefusalEndsLease) && sound::promise_binds(is_waived, until_us, now_us)
-}
-
-pub(crate) fn all_understand(since: u16, cluster: ClusterProtocol, mut links: impl Iterator<Item = u16>) -> bool {
-    if is_active(Mutant::RulesByOwnLinks) {
-        return links.all(|protocol| protocol >= since);
-    }
-    sound::all_understand(since, cluster, links)
 }
 
 pub(crate) fn hears_leader_when_full(commit_index: u64, end: u64) -> bool {

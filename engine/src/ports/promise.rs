@@ -14,7 +14,7 @@ use super::rules;
 /// The promises to one peer.
 #[derive(Debug, Default)]
 pub(crate) struct LeasePromise {
-    /// The peer has sent a waiver since it last connected. Older releases send none.
+    /// The peer has sent a waiver since it last connected.
     is_waived: bool,
     /// When the latest promise ends, on this node's monotonic clock.
     until_us: u64,

@@ -1,7 +1,7 @@
 //! Why a shard closes a client's connection or a peer's link.
 
 use ringraft_net::frame::{FrameError, FrameKind};
-use ringraft_net::internal::CommandError;
+use ringraft_net::redis::CommandError;
 use ringraft_net::wire::{PeerBody, WireError};
 use ringraft_raft::{GroupId, Index, NodeId};
 use ringraft_wal::record::RecordError;

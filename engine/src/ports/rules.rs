@@ -1,7 +1,5 @@
 //! The rules of clocks, probation, leases, versions and full logs, one function each. `planted.rs` breaks them for the simulator.
 
-use crate::ports::cluster_protocol::ClusterProtocol;
-
 /// Clocks that differ by no more than this agree.
 pub(crate) const CLOCKS_APART_MS: u64 = 250;
 
@@ -56,13 +54,6 @@ pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
 /// always counts as bound: it may have made a promise before it restarted.
 pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool {
     !is_waived || now_us < until_us
-}
-
-/// What all members understand follows from what the cluster knows, never from the versions of the links that this one
-/// process has had. Otherwise a restart while a member is down would change what the cluster guarantees.
-#[inline]
-pub(crate) fn all_understand(since: u16, cluster: ClusterProtocol, _links: impl Iterator<Item = u16>) -> bool {
-    cluster.all_understand(since)
 }
 
 /// A replica hears its leader even when the log is full, if its entries before `end` hold the oldest segment and some of

@@ -30,7 +30,7 @@ pub struct SnapshotSettings {
     /// Concurrent outgoing snapshots, over all groups.
     pub streams_max: usize,
     /// Ticks without a response after which a snapshot transfer is aborted.
-    pub patience_ticks: u32,
+    pub timeout_ticks: u32,
 }
 
 impl Default for SnapshotSettings {
@@ -46,7 +46,7 @@ impl Default for SnapshotSettings {
             write_bytes_per_tick: (256 << 20) / 40,
             send_bytes_per_tick: (128 << 20) / 40,
             streams_max: 2,
-            patience_ticks: 400,
+            timeout_ticks: 400,
         }
     }
 }
@@ -72,6 +72,14 @@ pub struct LiveSettings {
     pub digest_ticks: u32,
     /// A new member becomes a voter when it lacks at most this many committed bytes.
     pub catch_up_bytes: u64,
+    /// Limit on the keys that `KEYS` examines, over all groups.
+    pub redis_keys_max: usize,
+    /// Leaders are balanced group by group, not shard by shard.
+    pub spreads_leaders: bool,
+    /// The setting `placement` is `even`.
+    pub places_evenly: bool,
+    /// The bounds of the pace of backups, and of snapshots for other nodes.
+    pub copies: CopyLimits,
     /// When snapshots are taken, and how fast they move.
     pub snapshots: SnapshotSettings,
 }
@@ -89,36 +97,11 @@ impl Default for LiveSettings {
             disk_stall_ticks: 80,
             digest_ticks: 40,
             catch_up_bytes: 1 << 20,
-            snapshots: SnapshotSettings::default(),
-        }
-    }
-}
-
-/// The settings of a shard that the frozen `ShardSettings` and [`LiveSettings`] have no field for.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Tuning {
-    /// Limit on the keys that `KEYS` examines, over all groups.
-    pub redis_keys_max: usize,
-    /// Leaders are balanced group by group, not shard by shard.
-    pub spreads_leaders: bool,
-    /// The setting `placement` is `even`.
-    pub places_evenly: bool,
-    /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
-    pub script_time: Option<std::time::Duration>,
-    /// The bounds of the pace of backups, and of snapshots for other nodes.
-    pub copies: CopyLimits,
-}
-
-impl Default for Tuning {
-    /// The defaults of the node configuration.
-    fn default() -> Self {
-        Self {
             redis_keys_max: 100_000,
             spreads_leaders: false,
             places_evenly: false,
-            script_time: None,
             copies: CopyLimits::default(),
+            snapshots: SnapshotSettings::default(),
         }
     }
 }

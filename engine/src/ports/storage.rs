@@ -43,9 +43,9 @@ pub(crate) enum FileOwner {
 }
 
 /// The durable storage of a shard.
-pub(crate) struct Storage<D: Disk> {
-    pub(crate) wal: Wal<D>,
-    pub(crate) disk: D,
+pub(crate) struct Storage {
+    pub(crate) wal: Wal,
+    pub(crate) disk: Box<dyn Disk>,
     /// If not empty, the remaining log space is reserved: entries from other nodes are accepted only for these groups.
     pub(crate) reserved_for: Vec<GroupId>,
     fatal: Option<Fatal>,
@@ -55,8 +55,8 @@ pub(crate) struct Storage<D: Disk> {
     abandoned: Vec<SnapshotName>,
 }
 
-impl<D: Disk> Storage<D> {
-    pub(crate) fn new(wal: Wal<D>, disk: D) -> Self {
+impl Storage {
+    pub(crate) fn new(wal: Wal, disk: Box<dyn Disk>) -> Self {
         Self {
             wal,
             disk,
@@ -124,9 +124,9 @@ impl<D: Disk> Storage<D> {
     pub(crate) fn start_file_operation(
         &mut self,
         owner: FileOwner,
-        start: impl FnOnce(&mut Wal<D>, &mut D) -> Result<Ticket, SnapshotError>,
+        start: impl FnOnce(&mut Wal, &mut dyn Disk) -> Result<Ticket, SnapshotError>,
     ) -> Result<Ticket, SnapshotError> {
-        let ticket = start(&mut self.wal, &mut self.disk)?;
+        let ticket = start(&mut self.wal, &mut *self.disk)?;
         self.file_owners.insert(ticket, owner);
         Ok(ticket)
     }
@@ -134,7 +134,7 @@ impl<D: Disk> Storage<D> {
     /// Removes a partly written snapshot file. While a write to it is in flight, the removal is put off until that
     /// completes.
     pub(crate) fn remove_part(&mut self, name: SnapshotName) {
-        if self.wal.remove_snapshot(name, true, &mut self.disk).is_err() && self.abandoned.len() < OPERATIONS_MAX {
+        if self.wal.remove_snapshot(name, true, &mut *self.disk).is_err() && self.abandoned.len() < OPERATIONS_MAX {
             self.abandoned.push(name);
         }
     }

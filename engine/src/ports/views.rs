@@ -1,6 +1,6 @@
-//! The reports on a replica, as plain values: for operators, for other nodes and for checkers.
+//! The reports on a replica, as plain values: for other nodes and for checkers.
 //!
-//! `group/status.rs` fills them in. The reports on a shard are in `shard/observe/status.rs` and `shard/observe/inspect.rs`.
+//! `group/status.rs` fills them in. Those on a shard are in `shard/observe/inspect.rs`.
 
 use ringraft_raft::{EntryId, HardState, Index, Membership, NodeId, Role, Term};
 
@@ -66,78 +66,4 @@ impl MembershipView {
         let out = self.leads && self.is_committed() && !self.members.contains(node);
         (out && self.committed.term == self.term).then_some(self.committed)
     }
-}
-
-/// Replication of one follower, as its leader sees it.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct FollowerStatus {
-    /// The follower's node.
-    pub node: u64,
-    /// Highest entry known to be durable there.
-    pub match_index: Index,
-    /// Next entry to send.
-    pub next_index: Index,
-}
-
-/// The state of one replica.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct GroupStatus {
-    /// The group.
-    pub group: u32,
-    /// `follower`, `pre_candidate`, `candidate` or `leader`.
-    pub role: &'static str,
-    /// Current term.
-    pub term: u64,
-    /// The leader as far as this replica knows.
-    pub leader: Option<u64>,
-    /// When this leader became known, in microseconds of the node's clock. See `ShardStatus::now_us`.
-    pub leader_since_us: Option<u64>,
-    /// Whether this replica has applied what was committed before its start.
-    pub serving: bool,
-    /// Highest committed entry known here.
-    pub commit_index: Index,
-    /// Highest applied entry.
-    pub last_applied: Index,
-    /// The first entry of the log.
-    pub first_index: Index,
-    /// The last entry of the log.
-    pub last_index: Index,
-    /// The highest entry that is durable on this node's disk.
-    pub durable_index: Index,
-    /// The last entry in the newest snapshot; 0 without one.
-    pub snapshot_index: Index,
-    /// The number of keys, without the cluster's own.
-    pub keys: u64,
-    /// Open client sessions.
-    pub sessions: u64,
-    /// Rolling state hash at `last_applied`, in hexadecimal.
-    pub state_hash: String,
-    /// Requests waiting.
-    pub waiting: usize,
-    /// Elections started here.
-    pub elections: u64,
-    /// The voters of the last configuration in the log. The list is empty while they are unknown.
-    pub voters: Vec<u64>,
-    /// The old voters of a joint configuration.
-    pub outgoing: Vec<u64>,
-    /// The members that have no vote.
-    pub learners: Vec<u64>,
-    /// The index of the entry with this configuration, or 0 if it is older than the log.
-    pub membership_index: Index,
-    /// The members that the group should have, as far as this replica knows.
-    pub target: Option<TargetStatus>,
-    /// On a leader that has a target: `settled`, `committing`, `catching_up`, `handing_over`, `joint`, or `outdated` while this
-    /// node does not know the newest topology that the group has acted on; else `idle`.
-    pub change: &'static str,
-    /// On a leader: the other members.
-    pub followers: Vec<FollowerStatus>,
-}
-
-/// The members that a group should have.
-#[derive(Clone, Debug, serde::Serialize)]
-pub struct TargetStatus {
-    /// The intended voters.
-    pub voters: Vec<u64>,
-    /// The intended learners.
-    pub learners: Vec<u64>,
 }

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use super::plan::{PlanError, RecoveryPlan, by_node, check_members, groups, nodes, sources};
-use super::report::FolderReport;
+use super::report::DirectoryReport;
 
 /// Why the reports do not prove that every acknowledged write would be exported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,7 +42,7 @@ pub enum AllStoppedError {
 ///
 /// # Panics
 /// If there is no report.
-pub fn plan_all_stopped(reports: &[FolderReport]) -> Result<RecoveryPlan, AllStoppedError> {
+pub fn plan_all_stopped(reports: &[DirectoryReport]) -> Result<RecoveryPlan, AllStoppedError> {
     let members = by_node(reports).map_err(AllStoppedError::Reports)?;
 
     // A majority would have every write too. But a node without a report is never marked, and could start again.
@@ -69,7 +69,7 @@ mod tests {
     const ALL: [u64; 5] = [1, 2, 3, 4, 5];
 
     /// Five nodes with group 0, and a group 1 on these voters. A node with a higher id has a longer log.
-    fn reports(voters: &[u64]) -> Vec<FolderReport> {
+    fn reports(voters: &[u64]) -> Vec<DirectoryReport> {
         let members = ALL.map(|node| MemberReport { node, addresses: Vec::new() }).to_vec();
         let report = |node: u64| {
             let replica = |group, voters: &[u64]| ReplicaReport {
@@ -83,7 +83,7 @@ mod tests {
             if voters.contains(&node) {
                 replicas.push(replica(1, voters));
             }
-            FolderReport { node, groups: 2, members: members.clone(), replicas, ..FolderReport::default() }
+            DirectoryReport { node, groups: 2, members: members.clone(), replicas, ..DirectoryReport::default() }
         };
         ALL.map(report).to_vec()
     }

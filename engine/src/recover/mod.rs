@@ -17,8 +17,9 @@ mod survivor;
 use std::io;
 use std::path::{Path, PathBuf};
 
+pub use self::all_stopped::{AllStoppedError, plan_all_stopped};
 pub use self::plan::{PlanError, RecoveryPlan, Source};
-pub use self::report::{FolderReport, MemberReport, ReplicaReport};
+pub use self::report::{DirectoryReport, MemberReport, ReplicaReport};
 pub use self::survivor::Survivor;
 use crate::exit;
 use crate::identity::IdentityError;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ringraft_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::report::{FolderReport, ReplicaReport, digest_of};
+use super::report::{DirectoryReport, ReplicaReport, digest_of};
 
 const FORMAT: u32 = 1;
 
@@ -127,14 +127,14 @@ impl RecoveryPlan {
     ///
     /// # Panics
     /// If there is no report.
-    pub fn make(reports: &[FolderReport], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
+    pub fn make(reports: &[DirectoryReport], lost: &BTreeSet<u64>, without: &BTreeSet<u32>) -> Result<Self, PlanError> {
         let survivors = by_node(reports)?;
         check_members(&survivors, lost)?;
         let sources = sources(&survivors);
         let count = sources.len() as u32;
 
         // A damaged node can supply its readable groups, but it cannot start again.
-        let able: BTreeMap<u64, &FolderReport> =
+        let able: BTreeMap<u64, &DirectoryReport> =
             survivors.clone().into_iter().filter(|(_, report)| report.damage.is_empty()).collect();
         if !able.is_empty() && (0..count).all(|group| source(&able, group).is_complete) {
             return Err(PlanError::Alive);
@@ -158,7 +158,7 @@ impl RecoveryPlan {
     }
 
     /// The plan that takes the groups from these sources.
-    pub(super) fn new(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>, groups: Vec<Source>) -> Self {
+    pub(super) fn new(survivors: &BTreeMap<u64, &DirectoryReport>, lost: &BTreeSet<u64>, groups: Vec<Source>) -> Self {
         let first = survivors.values().next().expect("there is a report");
         Self {
             format: FORMAT,
@@ -202,7 +202,7 @@ impl RecoveryPlan {
 }
 
 /// The reports by their nodes. Checks that they are of one cluster, and of different nodes.
-pub(super) fn by_node(reports: &[FolderReport]) -> Result<BTreeMap<u64, &FolderReport>, PlanError> {
+pub(super) fn by_node(reports: &[DirectoryReport]) -> Result<BTreeMap<u64, &DirectoryReport>, PlanError> {
     let mut survivors = BTreeMap::new();
     for report in reports {
         if report.cluster_id != reports[0].cluster_id {
@@ -217,7 +217,10 @@ pub(super) fn by_node(reports: &[FolderReport]) -> Result<BTreeMap<u64, &FolderR
 
 /// Checks that every member is either surviving or declared lost. The members are the nodes of the newest topology and
 /// of every group.
-pub(super) fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTreeSet<u64>) -> Result<(), PlanError> {
+pub(super) fn check_members(
+    survivors: &BTreeMap<u64, &DirectoryReport>,
+    lost: &BTreeSet<u64>,
+) -> Result<(), PlanError> {
     let newest = survivors.values().max_by_key(|report| report.epoch).expect("there is a report");
     let replicas = survivors.values().flat_map(|report| &report.replicas);
     let in_groups = replicas.flat_map(|replica| [&replica.voters, &replica.outgoing, &replica.learners]).flatten();
@@ -235,14 +238,14 @@ pub(super) fn check_members(survivors: &BTreeMap<u64, &FolderReport>, lost: &BTr
 }
 
 /// The source of each group, in order.
-pub(super) fn sources(survivors: &BTreeMap<u64, &FolderReport>) -> Vec<Source> {
+pub(super) fn sources(survivors: &BTreeMap<u64, &DirectoryReport>) -> Vec<Source> {
     let count = survivors.values().map(|report| report.groups).max().expect("there is a report");
     (0..count).map(|group| source(survivors, group)).collect()
 }
 
 /// Picks the group's most up-to-date replica. The lowest node id breaks ties.
-fn source(survivors: &BTreeMap<u64, &FolderReport>, group: u32) -> Source {
-    let own = |report: &FolderReport| report.replicas.iter().find(|replica| replica.group == group).cloned();
+fn source(survivors: &BTreeMap<u64, &DirectoryReport>, group: u32) -> Source {
+    let own = |report: &DirectoryReport| report.replicas.iter().find(|replica| replica.group == group).cloned();
     let replicas: BTreeMap<u64, ReplicaReport> =
         survivors.iter().filter_map(|(node, report)| Some((*node, own(report)?))).collect();
     let last = |replica: &ReplicaReport| (replica.term, replica.index);
@@ -269,7 +272,7 @@ mod tests {
     }
 
     /// A report of a node in a cluster of five; replicas are given as group, term, index and voters.
-    fn report(node: u64, groups: u32, replicas: &[(u32, u64, u64, &[u64])]) -> FolderReport {
+    fn report(node: u64, groups: u32, replicas: &[(u32, u64, u64, &[u64])]) -> DirectoryReport {
         let replica = |(group, term, index, voters): &(u32, u64, u64, &[u64])| ReplicaReport {
             group: *group,
             term: *term,
@@ -278,10 +281,17 @@ mod tests {
             ..ReplicaReport::default()
         };
         let replicas = replicas.iter().map(replica).collect();
-        FolderReport { node, groups, epoch: 3, members: members(&[1, 2, 3, 4, 5]), replicas, ..FolderReport::default() }
+        DirectoryReport {
+            node,
+            groups,
+            epoch: 3,
+            members: members(&[1, 2, 3, 4, 5]),
+            replicas,
+            ..DirectoryReport::default()
+        }
     }
 
-    fn plan(reports: &[FolderReport], lost: &[u64], without: &[u32]) -> Result<RecoveryPlan, PlanError> {
+    fn plan(reports: &[DirectoryReport], lost: &[u64], without: &[u32]) -> Result<RecoveryPlan, PlanError> {
         RecoveryPlan::make(reports, &lost.iter().copied().collect(), &without.iter().copied().collect())
     }
 
@@ -346,10 +356,11 @@ mod tests {
         assert_eq!(plan(&[one.clone()], &[2, 3, 4, 5, 6], &[]), Err(PlanError::Stranger(6)));
         assert!(plan(&[one.clone()], &[2, 3, 4, 5], &[]).is_ok());
         // The report with the newest topology determines the members.
-        let left = FolderReport { epoch: 9, members: members(&[2, 3]), removed: vec![1, 4, 5, 6], ..report(2, 1, &[]) };
+        let left =
+            DirectoryReport { epoch: 9, members: members(&[2, 3]), removed: vec![1, 4, 5, 6], ..report(2, 1, &[]) };
         assert_eq!(plan(&[one.clone(), left], &[3], &[]), Err(PlanError::Stranger(1)));
         assert_eq!(plan(&[one.clone(), one.clone()], &[2], &[]), Err(PlanError::Twice(1)));
-        let other = FolderReport { cluster_id: String::from("b"), ..report(2, 1, &[]) };
+        let other = DirectoryReport { cluster_id: String::from("b"), ..report(2, 1, &[]) };
         assert!(matches!(plan(&[one, other], &[3], &[]), Err(PlanError::Clusters(..))));
     }
 

@@ -11,7 +11,7 @@ const FORMAT: u32 = 1;
 /// The report on one directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct FolderReport {
+pub struct DirectoryReport {
     pub(super) format: u32,
     /// The cluster, 32 hexadecimal digits.
     pub cluster_id: String,
@@ -82,7 +82,7 @@ pub(super) fn digest_of(text: &str) -> String {
     format!("{:016x}", xxh3_64(text.as_bytes()))
 }
 
-impl FolderReport {
+impl DirectoryReport {
     /// Serializes the report as JSON, with its digest.
     ///
     /// # Panics
@@ -124,15 +124,15 @@ mod tests {
     fn a_report_is_read_as_it_was_written_and_changes_are_found() {
         let replicas =
             vec![ReplicaReport { group: 3, term: 2, index: 17, voters: vec![1, 2], ..ReplicaReport::default() }];
-        let report = FolderReport { node: 2, groups: 4, replicas, ..FolderReport::default() };
+        let report = DirectoryReport { node: 2, groups: 4, replicas, ..DirectoryReport::default() };
         let text = report.encode();
-        assert_eq!(FolderReport::decode(&text).as_ref(), Ok(&report));
+        assert_eq!(DirectoryReport::decode(&text).as_ref(), Ok(&report));
         for (changed, said) in [
             (text.replace("17", "18"), "changed after"),
             (text[..text.len() / 2].to_owned(), "not a recovery report"),
             (text.replace("\"format\": 1", "\"format\": 2"), "format 2"),
         ] {
-            let error = FolderReport::decode(&changed).expect_err(said);
+            let error = DirectoryReport::decode(&changed).expect_err(said);
             assert!(error.contains(said), "{error}");
         }
     }

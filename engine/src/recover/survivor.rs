@@ -12,10 +12,9 @@ use std::path::{Path, PathBuf};
 
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 use ringraft_wal::inspect::{InspectError, Log};
-use ringraft_wal::internal::LOST;
-use ringraft_wal::{Recovered, RecoveredGroup, SnapshotName, record};
+use ringraft_wal::{LOST, Recovered, RecoveredGroup, SnapshotName, record};
 
-use super::{FolderReport, MemberReport, RecoverError, RecoveryPlan, ReplicaReport, io_error};
+use super::{DirectoryReport, MemberReport, RecoverError, RecoveryPlan, ReplicaReport, io_error};
 use crate::config::NodeConfig;
 use crate::data_dir::disk::OnDisk;
 use crate::data_dir::{Carry, Layout};
@@ -36,7 +35,7 @@ const SLICE_BYTES: usize = 1 << 20;
 #[derive(Debug)]
 pub struct Survivor {
     /// The report on the directory's content.
-    pub report: FolderReport,
+    pub report: DirectoryReport,
     directory: PathBuf,
     config: NodeConfig,
     states: BTreeMap<u32, StateMachine>,
@@ -67,12 +66,12 @@ impl Survivor {
         let config = NodeConfig::of_shared(&shared).map_err(|error| damaged(error.to_string()))?;
         let founders = founders(&config, &shared).map_err(damaged)?;
         let topology = Topology::read_file(data_directory).map_err(|error| damaged(error.to_string()))?;
-        let mut report = FolderReport {
+        let mut report = DirectoryReport {
             cluster_id: config.cluster_id.to_string(),
             groups: config.groups,
             node: identity.node(),
             instance: identity.instance().to_string(),
-            ..FolderReport::default()
+            ..DirectoryReport::default()
         };
         let known = topology.as_ref().unwrap_or(&founders);
         let addresses = |addresses: &[String]| if topology.is_some() { addresses.to_vec() } else { Vec::new() };

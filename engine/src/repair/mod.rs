@@ -26,7 +26,7 @@ pub enum RepairError {
     Identity(#[from] IdentityError),
     /// A directory is not what it should be.
     #[error("{}: {problem}", path.display())]
-    Folder {
+    Directory {
         /// The directory.
         path: PathBuf,
         /// What is wrong, and the remedy.
@@ -35,7 +35,7 @@ pub enum RepairError {
 }
 
 fn refused(path: &Path, problem: &(impl ToString + ?Sized)) -> RepairError {
-    RepairError::Folder { path: path.to_owned(), problem: problem.to_string() }
+    RepairError::Directory { path: path.to_owned(), problem: problem.to_string() }
 }
 
 /// Whether a log that recovery refuses is damaged. Otherwise the log is intact, but meant for another node, setting or
@@ -130,7 +130,6 @@ impl StoppedNode {
     }
 
     /// Whether a repair of this shard has begun, and goes on at the next start.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_repairing(&self, shard: u16) -> bool {
         self.layout.shard(shard, &OnDisk).damaged.exists()

@@ -33,7 +33,7 @@
 //!   other half is for the groups that follow another leader.
 //! - A disk that stays late is *stalled* after `disk_stall_ms`, and its leaders step down (`shard/stall.rs`).
 
-use ringraft_wal::{Disk, Wal};
+use ringraft_wal::Wal;
 
 use super::history::MovingAverage;
 
@@ -64,7 +64,7 @@ pub(crate) struct LogState {
 
 impl LogState {
     #[inline]
-    pub(crate) fn of<D: Disk>(wal: &Wal<D>, shards: u16) -> Self {
+    pub(crate) fn of(wal: &Wal, shards: u16) -> Self {
         // A disk that has failed, or has refused a write, is not merely late. Nothing may pile up for it.
         let is_sound = !wal.is_poisoned() && !wal.waits_for_space();
         let passable_bytes = (wal.config().backlog_bytes_max / 2).saturating_sub(wal.backlog_bytes());

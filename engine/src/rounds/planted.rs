@@ -3,7 +3,7 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 
 pub(crate) fn stream_has_ended(now_us: u64, last_round_us: u64, pause_max_us: u64) -> bool {
     !is_active(Mutant::HeldForEver) && sound::stream_has_ended(now_us, last_round_us, pause_max_us)

@@ -50,12 +50,12 @@ use std::time::Duration;
 use ringraft_access::{AuditEvent, Caller, Refusal, identity};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::handshake::{Acceptor, HandshakeError};
-use ringraft_net::internal::{BULLETIN_SINCE, FOLLOWS_SHARDS, INLINE_BYTES_MAX, Opening};
+use ringraft_net::protocols::Opening;
 use ringraft_net::redis;
+use ringraft_net::redis::INLINE_BYTES_MAX;
 use ringraft_net::tls::{Proven, TokenError};
-use ringraft_net::wire::{Hello, Introduction, RefusalCode, Role};
+use ringraft_net::wire::{FOLLOWS_SHARDS, Hello, Introduction, RefusalCode, Role};
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
 use super::refusal::ConnectionRefusal;
@@ -198,7 +198,7 @@ pub enum AfterReceive {
     Over,
 }
 
-impl<D: Disk, L: Clone> ShardServer<D, L> {
+impl<L: Clone> ShardServer<L> {
     // Accepting a connection.
 
     /// Whether there is space for another connection. If not, it waits in the kernel's backlog. The limit covers
@@ -440,7 +440,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             // Without a link, group 0 cannot replicate the users and the topology to that peer. So shard 0, which hosts
             // that group, sends them in a *bulletin*. It goes in front, because the dialer reads nothing behind a
             // refusal.
-            if self.local.shard == 0 && hello.protocol >= BULLETIN_SINCE {
+            if self.local.shard == 0 {
                 let bulletin_bytes = self.shard.bulletin().append_frame(answer);
                 answer.rotate_right(bulletin_bytes);
             }

@@ -20,12 +20,10 @@ use std::time::Duration;
 
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Dialer, HandshakeError};
-use ringraft_net::internal::Tagged;
 use ringraft_net::limits::Limits;
 use ringraft_net::link::Backoff;
-use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode};
+use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode, Tagged};
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::send_buffers::Unsent;
 use super::{HostCommand, Notice, SenderId, ShardServer, on_known_otherwise};
@@ -211,7 +209,7 @@ impl<L: Clone> Sender<L> {
     }
 }
 
-impl<D: Disk, L: Clone> ShardServer<D, L> {
+impl<L: Clone> ShardServer<L> {
     pub(super) fn sender(&mut self, id: SenderId) -> Option<&mut Sender<L>> {
         self.senders.iter_mut().find(|sender| sender.id == id)
     }
@@ -361,7 +359,6 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     }
 
     /// Notes that nobody listens at the address of a peer that was just tried. Call [`ShardServer::failed`] too.
-    #[doc(hidden)]
     pub fn port_is_closed(&mut self, id: SenderId) {
         let Some(sender) = self.sender(id) else { return };
         sender.was_port_closed = true;
@@ -428,7 +425,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
             _ => {}
         }
         if is_news {
-            let reason = ringraft_net::internal::with_differences(why.reason, self.shard.shared_settings());
+            let reason = ringraft_net::shared_settings::with_differences(why.reason, self.shard.shared_settings());
             self.notify(Notice::NotLinked { node: id.node, reason });
         }
     }

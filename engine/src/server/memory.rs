@@ -6,7 +6,6 @@
 //! Invariant: a connection without waiting bytes is never closed.
 
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_wal::Disk;
 
 use super::{HostCommand, READ_BYTES_MIN, ShardServer};
 use crate::ports::clients::ConnectionId;
@@ -48,7 +47,7 @@ pub(super) struct ConnectionMemory {
     moved_bytes: u64,
 }
 
-impl<D: Disk, L: Clone> ShardServer<D, L> {
+impl<L: Clone> ShardServer<L> {
     pub(crate) fn probe_sockets(&mut self, probe: SocketProbe<L>) {
         self.probe = probe;
     }

@@ -30,7 +30,7 @@ use ringraft_access::AuditEvent;
 use ringraft_net::handshake::Identity;
 use ringraft_net::wire::Introduction;
 use ringraft_raft::NodeId;
-use ringraft_wal::{Disk, DiskCompletion};
+use ringraft_wal::DiskCompletion;
 
 use self::connection_limits::ConnectionLimits;
 use self::dialed::Sender;
@@ -49,7 +49,6 @@ pub use self::accepted::{AcceptedConnection, AfterReceive, Greeting, Proof, READ
 pub use self::connection_limits::HANDSHAKES_MAX;
 pub use self::dialed::{AfterGreeting, NotLinked, SenderStep};
 pub use self::send_buffers::{OutgoingBuffer, To};
-pub use crate::compat::{Guest, Parcel};
 
 /// Identifies the sender that maintains the link to a peer. It is valid while the peer's address stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,8 +146,8 @@ pub struct Local {
 }
 
 /// One shard of a node with its connections. `L` is the host's handle of a connection.
-pub struct ShardServer<D: Disk, L> {
-    shard: Shard<D>,
+pub struct ShardServer<L> {
+    shard: Shard,
     local: Local,
     limits: ConnectionLimits<L>,
     /// Indexed by connection slot.
@@ -166,10 +165,10 @@ pub struct ShardServer<D: Disk, L> {
     stopping: Option<u32>,
 }
 
-impl<D: Disk, L: Clone> ShardServer<D, L> {
+impl<L: Clone> ShardServer<L> {
     /// A shard without any connection.
     #[must_use]
-    pub fn new(shard: Shard<D>, local: Local) -> Self {
+    pub fn new(shard: Shard, local: Local) -> Self {
         Self {
             shard,
             local,
@@ -188,12 +187,12 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
 
     /// Read access to the shard.
     #[must_use]
-    pub fn shard(&self) -> &Shard<D> {
+    pub fn shard(&self) -> &Shard {
         &self.shard
     }
 
     /// Mutable access to the shard, for work that involves no connection.
-    pub fn shard_mut(&mut self) -> &mut Shard<D> {
+    pub fn shard_mut(&mut self) -> &mut Shard {
         &mut self.shard
     }
 
@@ -285,11 +284,7 @@ impl<D: Disk, L: Clone> ShardServer<D, L> {
     ///
     /// # Errors
     /// The shard cannot continue safely: nothing more may be sent, and the node must exit.
-    pub fn turn(
-        &mut self,
-        now: Now,
-        done: impl Iterator<Item = DiskCompletion<D::Buffer>>,
-    ) -> Result<Option<u64>, Fatal> {
+    pub fn turn(&mut self, now: Now, done: impl Iterator<Item = DiskCompletion>) -> Result<Option<u64>, Fatal> {
         self.shard.observe_time(now);
         done.for_each(|completion| self.shard.disk_done(completion));
         self.shard.turn();

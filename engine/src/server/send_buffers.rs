@@ -13,8 +13,6 @@
 
 use std::net::IpAddr;
 
-use ringraft_wal::Disk;
-
 use super::{SenderId, ShardServer};
 use crate::ports::clients::ConnectionId;
 
@@ -113,7 +111,7 @@ impl<L> ClientSender<L> {
     }
 }
 
-impl<D: Disk, L: Clone> ShardServer<D, L> {
+impl<L: Clone> ShardServer<L> {
     /// The next output of the turn. Write as much as the socket accepts without blocking, then report the count to
     /// [`ShardServer::sent`].
     pub fn next_outgoing(&mut self) -> Option<OutgoingBuffer<L>> {

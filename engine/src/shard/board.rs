@@ -16,6 +16,7 @@
 
 pub(crate) mod saving;
 
+pub use self::saving::Save;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -30,12 +31,10 @@ use super::observe::disk_queue::Flushes;
 use crate::background::Activity;
 use crate::capacity::disk::{ShardFiles, VolumeShare};
 use crate::capacity::memory::{MemoryUse, loadable_bytes};
-pub use crate::compat::Supply;
 use crate::metrics::ShardSample;
-use crate::metrics::readings::ShardReadings;
 use crate::metrics::record::Transition;
 use crate::ports::cluster_protocol::ClusterProtocol;
-use crate::ports::settings::{LiveSettings, Tuning};
+use crate::ports::settings::LiveSettings;
 use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
 
@@ -131,7 +130,6 @@ struct ShardPost {
     flushes: Flushes,
     transfer_requests: Vec<(GroupId, NodeId)>,
     sample: Option<Arc<ShardSample>>,
-    readings: Option<ShardReadings>,
     /// `None` while the shard loads its snapshots.
     memory: Option<MemoryUse>,
     /// The node's free memory at the time when this shard last took its share of it.
@@ -156,7 +154,6 @@ pub struct Resources {
     /// For each shard: the bytes of its files, plus its share of the free space of their volume. Empty if unknown.
     pub volume_bytes: Vec<u64>,
     /// For each shard: the volume that it is on, and the bytes of its files. Empty if no shards share a volume.
-    #[doc(hidden)]
     pub files: Vec<ShardFiles>,
     /// Whether a quota limits the node to less than the volume's free space.
     pub is_under_quota: bool,
@@ -200,10 +197,7 @@ pub struct NodeBoard {
     transitions: VecDeque<Transition>,
     reloading: Reloading,
     pub(crate) unapplied: Arc<Unapplied>,
-    /// The tuning from the latest reload of the configuration. It replaces the tuning of every shard.
-    pub(crate) tuning: Option<Tuning>,
     /// The setting `zone`.
-    #[doc(hidden)]
     pub zone: String,
     /// Whether an operator has asked the node to lead no group.
     pub(crate) is_drained: bool,
@@ -247,7 +241,6 @@ impl NodeBoard {
             transitions: VecDeque::new(),
             reloading: Reloading::default(),
             unapplied: Arc::default(),
-            tuning: None,
             zone: String::new(),
             is_drained: false,
             cluster_protocol: ClusterProtocol::default(),
@@ -457,10 +450,9 @@ impl NodeBoard {
     }
 
     /// Publishes a shard's metrics.
-    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample, readings: ShardReadings) {
+    pub(super) fn publish_sample(&mut self, shard: u16, sample: ShardSample) {
         if let Some(post) = self.posts.get_mut(usize::from(shard)) {
             post.sample = Some(Arc::new(sample));
-            post.readings = Some(readings);
         }
     }
 
@@ -483,15 +475,10 @@ impl NodeBoard {
         self.posts.iter().filter_map(|post| post.sample.clone()).collect()
     }
 
-    /// The latest readings of each shard: the metrics for which [`Self::samples`] has no fields.
-    pub(crate) fn readings(&self) -> Vec<ShardReadings> {
-        self.posts.iter().filter_map(|post| post.readings.clone()).collect()
-    }
-
-    /// How many further nodes may fail, by the readings of all shards. It is 0 while a shard has published none, because
+    /// How many further nodes may fail, by the samples of all shards. It is 0 while a shard has published none, because
     /// nothing is known of that shard's groups.
     pub(crate) fn failures_survived(&self) -> u32 {
-        let of_shard = |post: &ShardPost| post.readings.as_ref().map_or(0, |readings| readings.failures_survived);
+        let of_shard = |post: &ShardPost| post.sample.as_ref().map_or(0, |sample| sample.failures_survived);
         self.posts.iter().map(of_shard).min().unwrap_or(0)
     }
 
@@ -584,11 +571,11 @@ mod tests {
     #[test]
     fn the_worst_shard_decides_how_many_nodes_may_fail_and_one_that_starts_is_the_worst() {
         let mut board = NodeBoard::new(topology(5, 0));
-        let mut after_readings = |shard: usize, failures_survived| {
-            board.posts[shard].readings = Some(ShardReadings { failures_survived, ..ShardReadings::default() });
+        let mut after_sample = |shard: usize, failures_survived| {
+            board.posts[shard].sample = Some(Arc::new(ShardSample { failures_survived, ..ShardSample::default() }));
             board.failures_survived()
         };
-        assert_eq!([after_readings(0, 2), after_readings(1, 1), after_readings(1, 2)], [0, 1, 2]);
+        assert_eq!([after_sample(0, 2), after_sample(1, 1), after_sample(1, 2)], [0, 1, 2]);
     }
 
     #[test]

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use ringraft_access::Access;
-use ringraft_net::internal::Bulletin;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire;
+use ringraft_net::wire::Bulletin;
 use ringraft_raft::{EntryId, GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::board::{NodeBoard, Services};
 use super::control::Contact;
@@ -19,7 +18,7 @@ use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
 use crate::topology::{CONTROL_GROUP, Topology};
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Exchanges state with the node's other shards. The host calls it after each tick.
     pub fn exchange(&mut self, board: &mut NodeBoard) {
         let is_source = self.settings.shard == 0;
@@ -55,9 +54,8 @@ impl<D: Disk> Shard<D> {
             }
         }
         self.io.background.others = board.exchange_activity(self.settings.shard, self.io.background.activity());
-        self.io.tuning = board.tuning.unwrap_or(self.io.tuning);
         if let Some(live) = self.reloads.exchange(board, &mut port!(self).for_reloads()) {
-            self.settings.live = live;
+            self.set_live(live);
         }
         let pressure = self.resources.measure(board, self.buffers.bytes(), &port!(self));
         if pressure.is_full() {
@@ -70,7 +68,7 @@ impl<D: Disk> Shard<D> {
             link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
             self.watch_disk_queue(board);
             self.io.metrics.end_second();
-            board.publish_sample(self.settings.shard, self.sample(), self.readings(board.known()));
+            board.publish_sample(self.settings.shard, self.sample(board.known()));
             board.note_transitions(self.io.metrics.take_transitions());
             self.follow_topology();
             if self.is_short_of_memory() {

@@ -16,9 +16,8 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{HealthReport, STANDING_SINCE, Standing};
+use ringraft_net::wire::{HealthReport, Standing};
 use ringraft_raft::{GroupId, Index, NodeId, RaftCore};
-use ringraft_wal::Disk;
 
 use super::link_test::{LinkTests, peers_needed};
 use super::port::FitnessPort;
@@ -108,7 +107,7 @@ impl Fitness {
         self.is_slow() && self.cost.flush_us > self.cost.quorum_us
     }
 
-    fn standing<D: Disk>(&self, has_log: bool, shard: &FitnessPort<'_, D>) -> Standing {
+    fn standing(&self, has_log: bool, shard: &FitnessPort<'_>) -> Standing {
         Standing {
             asked_us: shard.now_us,
             quorum_us: self.cost.quorum_us,
@@ -120,7 +119,7 @@ impl Fitness {
     }
 
     /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
-    pub(super) fn ask_peers<D: Disk>(&mut self, has_log: bool, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn ask_peers(&mut self, has_log: bool, shard: &mut FitnessPort<'_>) {
         let consensus = &shard.settings.consensus;
         // Ask in the same ticks as the heartbeats, so that an idle shard causes no extra wake-ups on its peers.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
@@ -132,26 +131,20 @@ impl Fitness {
         let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
         let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
         peers.table.note_troubles(&own, |node| linked.contains(&node), silence_us, own.asked_us);
-        linked.into_iter().for_each(|node| peers.send_since(STANDING_SINCE, node, |out| own.append_frame(out)));
+        linked.into_iter().for_each(|node| peers.send_frame(node, |out| own.append_frame(out)));
     }
 
     /// Takes a peer's standing, and answers it if it is a question.
-    pub(super) fn on_standing<D: Disk>(
-        &self,
-        from: NodeId,
-        reported: Standing,
-        has_log: bool,
-        shard: &mut FitnessPort<'_, D>,
-    ) {
+    pub(super) fn on_standing(&self, from: NodeId, reported: Standing, has_log: bool, shard: &mut FitnessPort<'_>) {
         shard.peers.table.record_standing(from, reported, shard.now_us);
         if !reported.is_answer {
             let answer = Standing { asked_us: reported.asked_us, is_answer: true, ..self.standing(has_log, shard) };
-            shard.peers.send_since(STANDING_SINCE, from, |out| answer.append_frame(out));
+            shard.peers.send_frame(from, |out| answer.append_frame(out));
         }
     }
 
     /// Ends an interval, and returns its figures.
-    fn measure<D: Disk>(&mut self, shard: &FitnessPort<'_, D>) -> WriteCost {
+    fn measure(&mut self, shard: &FitnessPort<'_>) -> WriteCost {
         let (peers, now_us) = (&*shard.peers, shard.now_us);
         let (count, total_us) = std::mem::take(&mut self.flushes);
         let flush_us =
@@ -160,9 +153,8 @@ impl Fitness {
         let flushed_bytes = written_bytes - std::mem::replace(&mut self.written_bytes, written_bytes);
 
         // The messages that measure a round trip overtake the entries in a full link's queue, but a new entry cannot.
-        let is_older = |node| peers.protocol(node).is_some_and(|spoken| spoken < STANDING_SINCE);
         let queueing_us = |node| self.link_tests.queueing_us(peers.backlog_bytes(node), shard.settings);
-        let trip_us = |node| if is_older(node) { 0 } else { peers.table.trip_us(node) + queueing_us(node) };
+        let trip_us = |node| peers.table.trip_us(node) + queueing_us(node);
         let mut trips_us: Vec<u64> = shard.settings.others().map(trip_us).collect();
         trips_us.sort_unstable();
 
@@ -174,7 +166,7 @@ impl Fitness {
 
     /// Returns whether two peers are clearly faster, also under this shard's load. Those that seem so are asked to show
     /// it, for a later call.
-    fn compare_with_peers<D: Disk>(&self, shard: &mut FitnessPort<'_, D>) -> bool {
+    fn compare_with_peers(&self, shard: &mut FitnessPort<'_>) -> bool {
         let own = self.cost;
         let mut seeming = Vec::new();
         let mut proven_count = 0;
@@ -199,7 +191,7 @@ impl Fitness {
     }
 
     /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
-    pub(super) fn update<D: Disk>(&mut self, stalled: bool, is_log_stuck: bool, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn update(&mut self, stalled: bool, is_log_stuck: bool, shard: &mut FitnessPort<'_>) {
         self.link_tests.end_interval(shard.ticks, shard.settings);
         self.cost = self.measure(shard);
         let is_slower = self.compare_with_peers(shard);
@@ -224,12 +216,7 @@ impl Fitness {
 
     /// On each tick: returns whether the shard has just become fit for the first time. The peers should hear that at
     /// once, because in a rolling restart the next node stops as soon as this one has caught up.
-    pub(super) fn becomes_fit<D: Disk>(
-        &mut self,
-        stalled: bool,
-        is_log_stuck: bool,
-        shard: &FitnessPort<'_, D>,
-    ) -> bool {
+    pub(super) fn becomes_fit(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_>) -> bool {
         // A shard learns only after its first tick whether the node is drained.
         if self.was_fit || shard.ticks < 2 {
             return false;
@@ -239,7 +226,7 @@ impl Fitness {
     }
 
     /// Decides whether the shard is fit. Returns whether it must also give up the groups that it leads.
-    fn judge<D: Disk>(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_, D>) -> bool {
+    fn judge(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_>) -> bool {
         // A replica that is still applying its backlog makes the shard unfit. Except just after the start, a replica
         // without a leader does not count.
         let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
@@ -253,7 +240,7 @@ impl Fitness {
     }
 
     /// Once a second: returns the groups whose leader here has been [blocked](is_blocked) at one commit index for seconds.
-    pub(super) fn blocked_groups<D: Disk>(&mut self, shard: &FitnessPort<'_, D>) -> Vec<GroupId> {
+    pub(super) fn blocked_groups(&mut self, shard: &FitnessPort<'_>) -> Vec<GroupId> {
         let before = std::mem::take(&mut self.blocked_reports);
         for group in shard.groups.iter().filter(|group| group.is_leader() && is_blocked(group.core(), shard)) {
             let position = (group.id(), group.core().commit_index());
@@ -263,7 +250,7 @@ impl Fitness {
         late.map(|((group, _), _)| group).collect()
     }
 
-    fn warn<D: Disk>(&self, shard: &mut FitnessPort<'_, D>) {
+    fn warn(&self, shard: &mut FitnessPort<'_>) {
         const RESULT: &str = "far longer than on the other nodes, so this node leads no group that they can lead";
         let [flush_ms, quorum_ms] = [self.cost.flush_us, self.cost.quorum_us].map(|us| us / 1_000);
         if self.is_disk_slow() {
@@ -308,7 +295,7 @@ pub(super) fn followers_us(peers: &Peers) -> Option<u64> {
 ///
 /// Full voters still answer heartbeats, so Raft keeps the leader, although a successor might reach a majority that has
 /// space. A voter that merely lags does not count as blocking: each new leader would restart its snapshot transfer.
-fn is_blocked<D: Disk>(core: &RaftCore, shard: &FitnessPort<'_, D>) -> bool {
+fn is_blocked(core: &RaftCore, shard: &FitnessPort<'_>) -> bool {
     let (peers, me, members) = (&*shard.peers, shard.settings.node, core.membership());
     let stall_us = u64::from(shard.settings.live.disk_stall_ticks) * shard.settings.consensus.tick_us;
     let is_writing = |report: &HealthReport| report.free_space_bytes > 0 && report.flush_us < stall_us;

@@ -17,7 +17,6 @@
 //! The replica itself decides what work to do.
 
 use ringraft_raft::{GroupId, Message, NodeId, Quiesced, QuiescedStep};
-use ringraft_wal::Disk;
 
 use crate::group::Group;
 use crate::group::membership::plan::Target;
@@ -174,7 +173,7 @@ impl Groups {
     }
 
     /// Ticks the replicas that are due.
-    pub(crate) fn tick<D: Disk>(&mut self, proposals_max: usize, io: &mut Io<D>) {
+    pub(crate) fn tick(&mut self, proposals_max: usize, io: &mut Io) {
         let before = self.now;
         self.now += 1;
         for position in 0..self.cells.len() {

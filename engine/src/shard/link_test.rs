@@ -21,13 +21,12 @@
 //!
 //! - Nothing is tested unless a peer seems clearly faster, and then once per report interval.
 //! - The link between the tester and the suspect is not tested, because it may be the suspect's that is slow.
-//! - Without a result, a peer does not count as faster. So doubt, or a peer of an older release, moves no group.
+//! - Without a result, a peer does not count as faster. So doubt moves no group.
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{LINK_TEST_SINCE, LinkTest, LinkTestStep, PADDING_BYTES_MAX};
+use ringraft_net::wire::{LinkTest, LinkTestStep, PADDING_BYTES_MAX};
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::port::FitnessPort;
 use super::rules;
@@ -119,7 +118,7 @@ impl LinkTests {
     }
 
     /// Asks peers to test their links with the load of this shard, whose round trips take `own_us`.
-    pub(super) fn ask<D: Disk>(&self, testers: &[NodeId], own_us: u64, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn ask(&self, testers: &[NodeId], own_us: u64, shard: &mut FitnessPort<'_>) {
         if self.node_bytes_in(own_us, shard.settings) < LOAD_BYTES_MIN {
             return;
         }
@@ -157,7 +156,7 @@ impl LinkTests {
     }
 
     /// Takes the next step of a test, as the tester, as its other peer, or as the suspect.
-    pub(super) fn on_message<D: Disk>(&mut self, from: NodeId, test: LinkTest, shard: &mut FitnessPort<'_, D>) {
+    pub(super) fn on_message(&mut self, from: NodeId, test: LinkTest, shard: &mut FitnessPort<'_>) {
         match test.step {
             LinkTestStep::Request => {
                 // The padding must leave the send queue to the entries, also if that queue is small.
@@ -190,8 +189,8 @@ impl LinkTests {
     }
 }
 
-fn send<D: Disk>(test: LinkTest, to: NodeId, shard: &mut FitnessPort<'_, D>) {
-    shard.peers.send_since(LINK_TEST_SINCE, to, |out| test.append_frame(out));
+fn send(test: LinkTest, to: NodeId, shard: &mut FitnessPort<'_>) {
+    shard.peers.send_frame(to, |out| test.append_frame(out));
 }
 
 #[cfg(test)]

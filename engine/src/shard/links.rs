@@ -6,14 +6,12 @@
 //! | a long frame is arriving, and no heartbeat gets past it | that time does not count as silence |
 //! | nothing arrives from any peer | leaders ask a follower to take over, in case their heartbeats still arrive |
 //! | entries wait for a full link | leaders are slow to send them again |
-//! | a peer runs an older release, or none does any more | leaders may have to change the rules of commands |
 //!
 //! Invariant: no timeout is put off for ever. A frame is bounded, and the time counts again when a heartbeat of any group
 //! follows it.
 
-use ringraft_net::internal::{NO_LEASES_SINCE, OLDEST_PROTOCOL_SINCE, append_no_leases};
+use ringraft_net::wire::append_no_leases;
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::port::ShardPort;
 use super::rules;
@@ -55,7 +53,7 @@ impl LinkWatch {
     }
 
     /// Call it before the tick of the groups.
-    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick(&mut self, shard: &mut ShardPort<'_>) {
         if shard.ticks.is_multiple_of(shard.settings.consensus.heartbeat_ticks.into()) {
             for node in rules::take_excused(&mut self.sending, &self.heard) {
                 // Excuse only a leader's silence: only a leader sends long frames, and heartbeats that end the excuse.
@@ -95,23 +93,22 @@ impl LinkWatch {
 }
 
 /// Sends `node` what it must know before this shard's other messages.
-pub(super) fn introduce<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn introduce(node: NodeId, shard: &mut ShardPort<'_>) {
     let peers = &mut shard.io.peers;
 
     // A new node may lead as soon as it has got the log, and may have no link to a member that is down.
     let oldest = peers.cluster_protocol.oldest();
-    peers.send_since(OLDEST_PROTOCOL_SINCE, node, |out| oldest.append_frame(out));
+    peers.send_frame(node, |out| oldest.append_frame(out));
 
     // With a drift of 100 percent this node uses no leases, so its followers need not promise any.
     if shard.settings.consensus.lease_drift_percent == 100 {
-        peers.send_since(NO_LEASES_SINCE, node, append_no_leases);
+        peers.send_frame(node, append_no_leases);
     }
 }
 
 /// Updates the oldest protocol version of the cluster, by what a peer or another shard has `heard`, and by the links.
-pub(super) fn observe_protocols<D: Disk>(heard: Option<ClusterProtocol>, shard: &mut ShardPort<'_, D>) {
+pub(super) fn observe_protocols(heard: Option<ClusterProtocol>, shard: &mut ShardPort<'_>) {
     let peers = &mut shard.io.peers;
-    let before = peers.cluster_protocol.oldest();
 
     // The links come last, because a link that is up overrules whatever the others have seen earlier.
     if let Some(heard) = heard {
@@ -119,16 +116,11 @@ pub(super) fn observe_protocols<D: Disk>(heard: Option<ClusterProtocol>, shard: 
     }
     let sighting = peers.sighting(shard.settings.topology.epoch());
     peers.cluster_protocol.observe(sighting);
-
-    // After a downgrade, an idle leader must end the rules of commands.
-    if peers.cluster_protocol.any_lacks(before.at_most) {
-        shard.groups.for_each(Group::mark_busy);
-    }
 }
 
 /// Replaces the leaders on `node`, whose links have closed and whose port refuses connections, unless this shard has
 /// promised them a lease.
-pub(super) fn on_ended<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn on_ended(node: NodeId, shard: &mut ShardPort<'_>) {
     if shard.io.peers.promise(node).is_none_or(|promise| promise.binds(shard.io.now_us)) {
         return;
     }
@@ -139,6 +131,6 @@ pub(super) fn on_ended<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
     }
 }
 
-fn led_by<D: Disk>(node: NodeId, shard: &ShardPort<'_, D>) -> Vec<GroupId> {
+fn led_by(node: NodeId, shard: &ShardPort<'_>) -> Vec<GroupId> {
     shard.groups.iter().filter(|group| group.core().leader() == Some(node)).map(Group::id).collect()
 }

@@ -1,8 +1,7 @@
 //! Runs the slices that the scheduler (`background`) picks, after the clients' work of a turn.
 
-use ringraft_net::internal::{WRITING_SINCE, append_writing};
+use ringraft_net::wire::append_writing;
 use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
 use super::Shard;
 use super::port::port;
@@ -12,7 +11,7 @@ use crate::group::Group;
 /// A placeholder group id for the tasks that belong to the whole shard.
 const SHARD: GroupId = GroupId(0);
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// After the groups' tick: measures the load, and notifies the peers of a snapshot.
     pub(super) fn tick_long_tasks(&mut self) {
         let io = &mut self.io;
@@ -25,11 +24,11 @@ impl<D: Disk> Shard<D> {
         // If clients only read, no write shows that a copy fills the network. The round trips to the peers still do.
         let slowest_write_us = io.rounds.take_slowest_write_us().max(self.fitness.cost().quorum_us);
         let served = Served { requests, log_bytes, slowest_write_us };
-        io.background.tick(served, io.tuning.copies, self.settings.consensus.tick_us, io.now_us);
+        io.background.tick(served, self.settings.live.copies, self.settings.consensus.tick_us, io.now_us);
 
         if io.snapshots.stagger.tick(io.snapshots.taking.is_some()) {
             for node in io.peers.nodes().collect::<Vec<_>>() {
-                io.peers.send_since(WRITING_SINCE, node, append_writing);
+                io.peers.send_frame(node, append_writing);
             }
         }
     }

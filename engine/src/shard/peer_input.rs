@@ -1,11 +1,9 @@
 //! Cuts the bytes of a peer into frames, and gives each to its replica or to the control plane.
 
 use ringraft_net::frame::{self, Frame, FrameKind};
-use ringraft_net::internal::Tagged;
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage};
+use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage, Tagged};
 use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
-use ringraft_wal::Disk;
 
 use super::port::{ShardPort, port};
 use super::resources::on_stranded;
@@ -16,7 +14,7 @@ use crate::ports::convert;
 use crate::ports::io::Io;
 use crate::ports::protocol_error::PeerError;
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Processes bytes from the peer `from`. Returns how many were consumed; the rest is an incomplete frame.
     ///
     /// # Errors
@@ -77,9 +75,6 @@ impl<D: Disk> Shard<D> {
                 }
             }
             Tagged::Pins(pins) => self.control.gossip.on_pins(from, pins.groups, shard),
-            Tagged::Condition(condition) => {
-                self.resources.on_report(from, convert::from_condition(&condition, shard.settings.shards), shard);
-            }
             Tagged::Health(report) => self.resources.on_report(from, report, shard),
             Tagged::StateSizes(sizes) => self.resources.on_sizes(from, sizes, shard),
             Tagged::OldestProtocol(oldest) => links::observe_protocols(Some(oldest.into()), shard),
@@ -102,7 +97,7 @@ impl<D: Disk> Shard<D> {
     }
 }
 
-fn replica_frame<D: Disk>(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+fn replica_frame(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_>) -> Result<(), PeerError> {
     let Frame { head, tail, .. } = *parsed;
     match parsed.kind {
         FrameKind::Raft => raft_message(from, &wire::view_peer_message(head)?, shard),
@@ -147,7 +142,7 @@ fn replica_frame<D: Disk>(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPor
     }
 }
 
-fn raft_message<D: Disk>(from: NodeId, message: &PeerMessage, shard: &mut ShardPort<'_, D>) -> Result<(), PeerError> {
+fn raft_message(from: NodeId, message: &PeerMessage, shard: &mut ShardPort<'_>) -> Result<(), PeerError> {
     match message.body {
         PeerBody::ReadIndex { incarnation, question } => {
             let id = ReadIndexId { incarnation, number: question };
@@ -166,12 +161,7 @@ fn raft_message<D: Disk>(from: NodeId, message: &PeerMessage, shard: &mut ShardP
 }
 
 /// Delivers a heartbeat or its response to a replica, which can stay quiesced. Idle groups send nothing else.
-fn heartbeat<D: Disk>(
-    from: NodeId,
-    group: u32,
-    message: Message,
-    shard: &mut ShardPort<'_, D>,
-) -> Result<(), PeerError> {
+fn heartbeat(from: NodeId, group: u32, message: Message, shard: &mut ShardPort<'_>) -> Result<(), PeerError> {
     match shard.groups.step_quiesced(GroupId(group), from, &message) {
         Some(QuiescedStep::Handled) => {}
         Some(QuiescedStep::Reply(answer)) => shard.io.peers.send(from, GroupId(group), &answer),
@@ -185,10 +175,10 @@ fn heartbeat<D: Disk>(
 }
 
 /// Gives a frame to its replica. A missing one is counted but is not an error: members change.
-fn with_replica<D: Disk>(
+fn with_replica(
     group: u32,
-    shard: &mut ShardPort<'_, D>,
-    take: impl FnOnce(&mut Group, &mut Io<D>),
+    shard: &mut ShardPort<'_>,
+    take: impl FnOnce(&mut Group, &mut Io),
 ) -> Result<(), PeerError> {
     if !shard.groups.lives_here(GroupId(group)) {
         return Err(PeerError::OtherShard(GroupId(group)));

@@ -4,9 +4,8 @@
 mod sound;
 
 use ringraft_access::Access;
-use ringraft_mutants::internal::{Mutant, is_active};
-use ringraft_net::internal::Bulletin;
-use ringraft_net::wire::RepairQuestion;
+use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::wire::{Bulletin, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
 use ringraft_wal::Beginning;
 

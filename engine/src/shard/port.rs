@@ -1,23 +1,21 @@
 //! What a part of a shard may use: the settings, the replicas and their resources, but no other part.
 
-use ringraft_wal::Disk;
+use ringraft_net::status_report::Counters;
 
 use super::groups::Groups;
 use super::settings::ShardSettings;
 use crate::capacity::Capacity;
-use crate::metrics::readings::ShardCounters;
 use crate::ports::clients::Clients;
 use crate::ports::io::Io;
 use crate::ports::peers::Peers;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::Warnings;
-use crate::rounds::Rounds;
 
 /// The widest port, with all of `Io`, which running a replica needs. A shared reference to it is read-only.
-pub(super) struct ShardPort<'a, D: Disk> {
+pub(super) struct ShardPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
-    pub(super) io: &'a mut Io<D>,
+    pub(super) io: &'a mut Io,
     /// Ticks since the shard was made.
     pub(super) ticks: u64,
     /// The shard refuses new requests, and hands its groups over.
@@ -33,25 +31,25 @@ pub(super) struct ObserverPort<'a> {
 }
 
 /// What the check of a shard's fitness may use. It has no clients, and cannot write to the log.
-pub(super) struct FitnessPort<'a, D: Disk> {
+pub(super) struct FitnessPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
     pub(super) ticks: u64,
     pub(super) now_us: u64,
     pub(super) warnings: &'a mut Warnings,
     pub(super) peers: &'a mut Peers,
-    pub(super) storage: &'a Storage<D>,
+    pub(super) storage: &'a Storage,
 }
 
 /// What the scrub may use. It has neither clients nor peers.
-pub(super) struct ScrubPort<'a, D: Disk> {
+pub(super) struct ScrubPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
     pub(super) ticks: u64,
     pub(super) now_us: u64,
     pub(super) warnings: &'a mut Warnings,
-    pub(super) counters: &'a mut ShardCounters,
-    pub(super) storage: &'a mut Storage<D>,
+    pub(super) counters: &'a mut Counters,
+    pub(super) storage: &'a mut Storage,
 }
 
 /// What the requests of watches may use. It has no log, and cannot send to peers.
@@ -67,51 +65,47 @@ pub(super) struct WatchPort<'a> {
 /// What a reload of the settings may use. It has neither log nor peers.
 pub(super) struct ReloadPort<'a> {
     pub(super) settings: &'a ShardSettings,
-    pub(super) groups: &'a mut Groups,
     pub(super) warnings: &'a mut Warnings,
-    pub(super) counters: &'a mut ShardCounters,
+    pub(super) counters: &'a mut Counters,
     pub(super) clients: &'a mut Clients,
-    pub(super) rounds: &'a mut Rounds,
 }
 
 /// What the management of users may use. It can change neither the log nor the limits.
-pub(super) struct UsersPort<'a, D: Disk> {
+pub(super) struct UsersPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
     pub(super) ticks: u64,
     pub(super) stopping: bool,
     pub(super) now_us: u64,
-    pub(super) counters: &'a mut ShardCounters,
+    pub(super) counters: &'a mut Counters,
     pub(super) clients: &'a mut Clients,
     pub(super) peers: &'a mut Peers,
-    pub(super) capacity: &'a Capacity,
-    pub(super) storage: &'a Storage<D>,
 }
 
 /// What the health monitor may use. It has neither replicas nor clients, and cannot write to the log.
-pub(super) struct HealthPort<'a, D: Disk> {
+pub(super) struct HealthPort<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) ticks: u64,
     pub(super) now_us: u64,
     pub(super) warnings: &'a mut Warnings,
     pub(super) peers: &'a mut Peers,
     pub(super) capacity: &'a mut Capacity,
-    pub(super) storage: &'a Storage<D>,
+    pub(super) storage: &'a Storage,
 }
 
-impl<'a, D: Disk> ShardPort<'a, D> {
+impl<'a> ShardPort<'a> {
     pub(super) fn for_reloads(self) -> ReloadPort<'a> {
-        let Io { warnings, counters, clients, rounds, .. } = self.io;
-        ReloadPort { settings: self.settings, groups: self.groups, warnings, counters, clients, rounds }
+        let Io { warnings, counters, clients, .. } = self.io;
+        ReloadPort { settings: self.settings, warnings, counters, clients }
     }
 
-    pub(super) fn for_users(&mut self) -> UsersPort<'_, D> {
+    pub(super) fn for_users(&mut self) -> UsersPort<'_> {
         let Self { settings, ticks, stopping, ref mut groups, ref mut io } = *self;
-        let Io { now_us, counters, clients, peers, capacity, storage, .. } = io;
-        UsersPort { settings, groups, ticks, stopping, now_us: *now_us, counters, clients, peers, capacity, storage }
+        let Io { now_us, counters, clients, peers, .. } = io;
+        UsersPort { settings, groups, ticks, stopping, now_us: *now_us, counters, clients, peers }
     }
 
-    pub(super) fn for_health(&mut self) -> HealthPort<'_, D> {
+    pub(super) fn for_health(&mut self) -> HealthPort<'_> {
         let Io { now_us, warnings, peers, capacity, storage, .. } = &mut *self.io;
         HealthPort { settings: self.settings, ticks: self.ticks, now_us: *now_us, warnings, peers, capacity, storage }
     }
@@ -121,7 +115,7 @@ impl<'a, D: Disk> ShardPort<'a, D> {
         ObserverPort { settings, groups, warnings: &mut io.warnings, peers: &io.peers }
     }
 
-    pub(super) fn for_fitness(self) -> FitnessPort<'a, D> {
+    pub(super) fn for_fitness(self) -> FitnessPort<'a> {
         let Self { settings, groups, ticks, io, .. } = self;
         FitnessPort {
             settings,
@@ -134,7 +128,7 @@ impl<'a, D: Disk> ShardPort<'a, D> {
         }
     }
 
-    pub(super) fn for_scrub(self) -> ScrubPort<'a, D> {
+    pub(super) fn for_scrub(self) -> ScrubPort<'a> {
         let Self { settings, groups, ticks, io, .. } = self;
         ScrubPort {
             settings,

@@ -1,8 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
-use ringraft_net::internal::Bulletin;
-use ringraft_net::wire::RepairQuestion;
+use ringraft_net::wire::{Bulletin, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
 use ringraft_wal::Beginning;
 

@@ -38,7 +38,7 @@ struct FileCheck {
 
 impl FileCheck {
     /// Whether the file is worth checking: the log still needs it, and it is not known to be damaged.
-    fn matters<D: Disk>(&self, Storage { wal, .. }: &Storage<D>) -> bool {
+    fn matters(&self, Storage { wal, .. }: &Storage) -> bool {
         wal.continued_marks(self.name.group).contains(&self.mark)
             && wal.damaged_snapshots().all(|name| name != self.name)
     }
@@ -68,7 +68,7 @@ pub(super) struct Scrub {
 }
 
 impl Scrub {
-    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) {
+    pub(super) fn tick(&mut self, shard: &mut ScrubPort<'_>) {
         if let Some(problem) = shard.storage.wal.take_damage() {
             self.found(&problem, shard);
         }
@@ -94,7 +94,7 @@ impl Scrub {
     }
 
     /// Begins the next read. Returns the bytes of work to charge for it.
-    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ScrubPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, shard: &mut ScrubPort<'_>) -> u64 {
         debug_assert!(self.may_read && self.began_us.is_none(), "one read begins per tick, after the last has ended");
         self.may_read = false;
         let (storage, settings) = (&mut *shard.storage, shard.settings);
@@ -111,13 +111,13 @@ impl Scrub {
         self.check = self.check.take().into_iter().chain(next).find(|check| check.matters(storage));
         let has_begun = if let Some(check) = &mut self.check {
             let length = (check.mark.file_bytes - check.offset).min(READ_BYTES as u64) as usize;
-            let read = |wal: &mut ringraft_wal::Wal<D>, disk: &mut D| {
+            let read = |wal: &mut ringraft_wal::Wal, disk: &mut dyn Disk| {
                 wal.read_snapshot(check.name, check.offset, length, disk)
             };
             check.is_reading = storage.start_file_operation(FileOwner::Scrub, read).is_ok();
             check.is_reading
         } else {
-            storage.wal.scrub(READ_BYTES, &mut storage.disk)
+            storage.wal.scrub(READ_BYTES, &mut *storage.disk)
         };
         self.began_us = has_begun.then_some(shard.now_us);
         if !has_begun && self.check.is_none() {
@@ -129,7 +129,7 @@ impl Scrub {
     }
 
     /// Checks a piece of a snapshot that was read.
-    pub(super) fn on_read<D: Disk>(&mut self, done: &SnapshotDone<D::Buffer>, shard: &mut ScrubPort<'_, D>) {
+    pub(super) fn on_read(&mut self, done: &SnapshotDone, shard: &mut ScrubPort<'_>) {
         let Some(mut check) = self.check.take().filter(|check| check.matters(&*shard.storage)) else { return };
         check.is_reading = false;
         let pushed = match &done.result {
@@ -151,7 +151,7 @@ impl Scrub {
     }
 
     /// Called after every disk completion. Begins the pause if the scrub's read has completed.
-    pub(super) fn on_completion<D: Disk>(&mut self, storage: &Storage<D>, now_us: u64) {
+    pub(super) fn on_completion(&mut self, storage: &Storage, now_us: u64) {
         let has_ended =
             |_: &mut u64| !storage.wal.is_scrubbing() && !self.check.as_ref().is_some_and(|check| check.is_reading);
         if let Some(began_us) = self.began_us.take_if(has_ended) {
@@ -159,7 +159,7 @@ impl Scrub {
         }
     }
 
-    fn found<D: Disk>(&mut self, problem: &str, shard: &mut ScrubPort<'_, D>) {
+    fn found(&mut self, problem: &str, shard: &mut ScrubPort<'_>) {
         shard.counters.damages_found += 1;
         let at = shard.settings.shard;
         self.finding = format!(
@@ -168,7 +168,7 @@ impl Scrub {
         shard.warnings.news(TOPIC, self.finding.clone());
     }
 
-    fn heal<D: Disk>(&self, shard: &mut ScrubPort<'_, D>) {
+    fn heal(&self, shard: &mut ScrubPort<'_>) {
         let storage = &*shard.storage;
         for name in storage.wal.damaged_snapshots() {
             let Some(group) = shard.groups.get_mut(GroupId(name.group)) else { continue };
@@ -184,6 +184,6 @@ impl Scrub {
 }
 
 /// The names of the damaged files that are not replaced yet.
-pub(super) fn damaged_files<D: Disk>(Storage { wal, .. }: &Storage<D>) -> impl Iterator<Item = String> {
+pub(super) fn damaged_files(Storage { wal, .. }: &Storage) -> impl Iterator<Item = String> {
     wal.damaged_snapshots().map(|name| name.to_string()).chain(wal.retiring().map(|file| file.to_string()))
 }

@@ -4,6 +4,7 @@
 //! Invariant: a value keeps its name from the configuration to its use, and appears here only once.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
@@ -51,6 +52,8 @@ pub struct ShardSettings {
     pub incarnation: u64,
     /// Settings for authentication.
     pub security: SecuritySettings,
+    /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
+    pub script_time: Option<Duration>,
     /// The reloadable settings.
     pub live: LiveSettings,
 }
@@ -122,6 +125,7 @@ impl ShardSettings {
             first_election_ticks: FIRST_ELECTION_TICKS,
             incarnation: 1,
             security: SecuritySettings::default(),
+            script_time: None,
             live: LiveSettings::default(),
         }
     }

@@ -4,12 +4,11 @@
 //! (`raft/src/succession.rs`). If they differ, an election only takes a moment longer.
 
 use ringraft_raft::{NodeId, Reluctance};
-use ringraft_wal::Disk;
 
 use super::port::ShardPort;
 
 /// Gives each replica the present order, if it has another one. `is_fit` is this shard's verdict on itself.
-pub(super) fn order<D: Disk>(is_fit: bool, shard: &mut ShardPort<'_, D>) {
+pub(super) fn order(is_fit: bool, shard: &mut ShardPort<'_>) {
     let peers = &shard.io.peers;
     let own = if !is_fit || shard.stopping {
         Reluctance::Unfit

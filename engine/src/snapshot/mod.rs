@@ -22,7 +22,6 @@ mod writer;
 pub use backup::{BackupError, BackupGroup, BackupHead, BackupPart, BackupReader};
 pub use chunk::{BLOCK_BYTES, ChunkBytes, ChunkError, ChunkProblem, HeadProblem, Layout, chunk_length};
 pub use head::FileHead;
-#[doc(hidden)]
 pub use load::load_within;
 pub use load::{FileLoader, LoadFailure, Loaded, NoBeginning, load_group, load_newest};
 pub use members::{MEMBERS_MAX, MembersError, MembersProblem, SnapshotMembers};

@@ -17,9 +17,6 @@ use ringraft_raft::Term;
 use super::commands::{self, Budget, CommandRules, Keyspace, KeyspaceView, LimitReached, Once, UndoLog};
 use super::{RULES_KEY, StateMachine, rules};
 
-/// Under [`CommandRules::Protocol9`], an entry refuses its remaining commands once it has read and written more than this.
-const PROTOCOL_9_ENTRY_BYTES_MAX: usize = 8 << 20;
-
 /// A reply of up to this many bytes, such as a number or an error, is returned even if the earlier replies of its
 /// request have reached the size limit of an answer.
 const SHORT_REPLY_BYTES: usize = 128;
@@ -48,8 +45,9 @@ impl StateMachine {
         let value_bytes_max = self.wire_limits.value_bytes_max;
         let budget = match self.command_rules_in(self.entry_term) {
             CommandRules::Whole => Budget::whole(),
-            CommandRules::Protocol9 if self.entry_bytes > PROTOCOL_9_ENTRY_BYTES_MAX => return None,
-            CommandRules::Protocol9 => Budget::protocol_9(value_bytes_max.max(self.answer_bytes_max)),
+            CommandRules::Protocol9 => {
+                Budget::protocol_9(value_bytes_max.max(self.answer_bytes_max), self.entry_bytes)?
+            }
         };
         let once = Once::of(request);
         let command_count = command_texts(request).count() - usize::from(once.is_some());

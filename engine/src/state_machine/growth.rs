@@ -35,7 +35,6 @@ impl StateMachine {
 
     /// The memory of the keys, their indexes and the sessions. A hollow state reports what it will have.
     #[inline]
-    #[doc(hidden)]
     #[must_use]
     pub fn data_bytes(&self) -> u64 {
         self.store.data_bytes() + self.session_bytes()
@@ -54,7 +53,6 @@ impl StateMachine {
     }
 
     /// An upper estimate of the size of a snapshot file.
-    #[doc(hidden)]
     #[must_use]
     pub fn snapshot_bytes(&self) -> u64 {
         let records = (self.store.len() + self.store.counted() + self.sessions.len()) as u64;
@@ -100,7 +98,7 @@ impl StateMachine {
             Set if words.next().is_some() => self.growth_by(key, value).max(Growth::Shifts),
             Set | GetSet => self.growth_by(key, value),
             Incr | IncrBy | Decr | DecrBy => self.growth_by(key, b""),
-            Del | DelEx | DelIfEq | GetDel | FlushAll | Persist => Growth::Frees,
+            Del | DelEx | DelIfEq | GetDel | FlushAll | FlushKeys | Persist => Growth::Frees,
             HDel | SRem | SPop | LPop | RPop | LMPop | LRem | LTrim => Growth::Frees,
             ZRem | ZRemRangeByLex | ZRemRangeByRank | ZRemRangeByScore | ZPopMax | ZPopMin | ZMPop => Growth::Frees,
             _ => Growth::Adds,

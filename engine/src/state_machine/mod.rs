@@ -43,7 +43,6 @@ use self::prefetch::PrefetchWindow;
 pub(crate) use self::recent::{EncodedChange, changes, shared_bytes};
 use self::recent::{History, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
-#[doc(hidden)]
 pub use self::store::keys_walked;
 pub(crate) use self::store::{DefragmentCursor, Leftovers, PREFETCH_KEYS_MAX, REMOVAL_BYTES, SLICE_BYTES};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
@@ -54,7 +53,6 @@ pub use self::stream::load_error::{LoadError, LoadProblem};
 pub use self::stream::loader::StateLoader;
 pub use self::stream::records::RecordError;
 pub use self::stream::writer::SnapshotRuns;
-pub use crate::compat::Trial;
 use crate::limits::Limits;
 use crate::opening::session_salt;
 use crate::payload::PayloadError;
@@ -98,6 +96,9 @@ pub enum ApplyError {
         /// The decoding error.
         error: wire::WireError,
     },
+    /// A command follows the rules of a later release.
+    #[error("its commands follow the rules of a later release")]
+    NewerRules,
 }
 
 impl ApplyError {
@@ -250,7 +251,7 @@ impl StateMachine {
             }
             for (position, request) in window.requests() {
                 if request.has_commands() && self.newer_rules().is_some() {
-                    return Err(ApplyError::Request { position, error: newer_rules::UNKNOWN });
+                    return Err(ApplyError::NewerRules);
                 }
                 self.apply(index, position, request, &mut reply);
             }

@@ -10,13 +10,9 @@
 //! Invariant: only a command of that very term is refused. So a node goes on from a snapshot that covers all of them,
 //! and applies the puts that came after it.
 
-use ringraft_net::internal::excerpt;
-use ringraft_net::wire::WireError;
+use ringraft_net::excerpt::excerpt;
 
 use super::{ApplyError, RULES_KEY, StateMachine};
-
-/// Stands for a command that was refused, because [`ApplyError`] is frozen.
-pub(super) const UNKNOWN: WireError = WireError { type_name: "command by the rules of a later release", bytes: 0 };
 
 /// The most characters of a release's name that a message shows.
 const RELEASE_CHARS_MAX: usize = 32;
@@ -30,7 +26,7 @@ impl StateMachine {
 
     /// Says why [`StateMachine::apply_entry`] has just failed, and what the operator can do about later rules.
     pub(crate) fn explain(&self, error: ApplyError) -> String {
-        let is_refused = matches!(error, ApplyError::Request { error: UNKNOWN, .. });
+        let is_refused = error == ApplyError::NewerRules;
         let Some(rules) = self.newer_rules().filter(|_| is_refused) else { return error.to_string() };
 
         let needed = match rules.split_first_chunk() {
@@ -42,7 +38,7 @@ impl StateMachine {
         };
         format!(
             "its commands follow the rules of {needed}, and this is {}. Nothing is damaged, so do not repair the node: \
-             start it with {needed} or a newer one. To go back, follow upgrade.md of that release",
+             start it with {needed} or a newer one",
             env!("CARGO_PKG_VERSION")
         )
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  0            8             16
-//!  | ahead u64  | behind u64  | resume i64 |        protocol 7 writes and reads only the first field
+//!  | ahead u64  | behind u64  | resume i64 |        old format: protocol 7 wrote only the first field
 //! ```
 //! Invariant: no stored value can make a sum overflow.
 

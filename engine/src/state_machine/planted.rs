@@ -5,7 +5,7 @@ mod sound;
 
 use std::collections::BTreeMap;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::wire::{ArchivedRequest, Operation};
 

@@ -9,7 +9,6 @@ use super::{Placement, PlacementRules, Topology};
 impl Topology {
     /// The topology that follows from this one if all nodes run, and have room. `placement` is their setting, or `None`
     /// if they disagree.
-    #[doc(hidden)]
     #[must_use]
     pub fn at_rest(mut self, placement: Option<Placement>) -> Self {
         let placing = PlacementRules { placement, ..PlacementRules::agreed(Placement::Ring) };

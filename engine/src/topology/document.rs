@@ -21,7 +21,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{BYTES_MAX, NodeRecord, NodeState, Topology, TopologyError};
 
-const FORMAT_MAX: u32 = 3;
+/// The highest format of a topology.
+pub const FORMAT_MAX: u32 = 3;
 
 /// The format version, which is parsed before the rest.
 #[derive(Deserialize)]

@@ -9,20 +9,16 @@
 //! The setting `replication_factor` keeps its founding value, because the handshake hashes it, and every founder
 //! computes the first members from it.
 //!
-//! Invariant: a topology with a placement above its factor has format 3. No older release accepts such a placement.
+//! Invariant: a topology with a placement above its factor has format 3. Releases before 0.1.4 accept no such placement.
 
 use super::valid::{REPLICATION_FACTOR_MAX, demand};
 use super::{ChangeError, Topology};
-
-/// The peer protocol version from which nodes follow a change of the factor.
-pub(crate) const FACTOR_CHANGE_SINCE: u16 = 11;
 
 impl Topology {
     /// Changes the replication factor. `None` if the cluster has that factor.
     ///
     /// # Errors
     /// The factor is out of bounds, or is raised above the number of nodes.
-    #[doc(hidden)]
     pub fn with_replication_factor(&self, factor: u32) -> Result<Option<Self>, ChangeError> {
         demand((1..=REPLICATION_FACTOR_MAX).contains(&factor), || {
             format!("a group has 1 to {REPLICATION_FACTOR_MAX} replicas, not {factor}")

@@ -14,9 +14,6 @@ use super::{Topology, TopologyError};
 /// The file.
 pub const NAME: &str = layout::TOPOLOGY;
 
-/// The file while it is written.
-pub const TEMPORARY_NAME: &str = "topology.json.new";
-
 /// Why the file cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {

@@ -41,11 +41,10 @@ mod transfers;
 mod valid;
 mod zones;
 
-pub use crate::compat::REPLICATION_FACTOR_DEFAULT;
 pub use changes::ChangeError;
 pub use controller::{ControllerPlan, PlanBounds, plan};
 pub(crate) use controller::{outlook, plan_around, unrest};
-pub(crate) use factor::FACTOR_CHANGE_SINCE;
+pub use document::FORMAT_MAX;
 pub(crate) use reports::LeaderRules;
 pub use reports::{GroupReport, LiveNode};
 use ring::Ring;

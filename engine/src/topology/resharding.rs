@@ -30,7 +30,6 @@ impl Topology {
     ///
     /// # Errors
     /// There are not enough ports, or they would overlap another node's ports.
-    #[doc(hidden)]
     pub fn with_shards(mut self, shards: u16) -> Result<Self, TopologyError> {
         if shards == self.shards {
             return Ok(self);

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_net::internal::{ZONE_BYTES_MAX, is_zone};
 use ringraft_net::slots::SLOTS;
+use ringraft_net::wire::{ZONE_BYTES_MAX, is_zone};
 use ringraft_raft::{GroupId, NodeId};
 
 use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};

@@ -31,7 +31,6 @@ impl Topology {
     ///
     /// # Errors
     /// A name is invalid, or the cluster allows no change now.
-    #[doc(hidden)]
     pub fn with_zones<'a>(&self, zones: impl Iterator<Item = (NodeId, &'a str)>) -> Result<Option<Self>, ChangeError> {
         let mut next = self.clone();
         next.zones.extend(zones.map(|(node, zone)| (node, zone.to_owned())));

@@ -8,6 +8,7 @@ use crate::cluster::{Cluster, group_of};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::wire::{Consistency, OperationRef, RequestRef};
 use ringraft_raft::NodeId;
+use ringraft_wal::mem::MemDisk;
 
 const KEYS: usize = 512;
 const VALUE_BYTES: usize = 128;
@@ -89,8 +90,8 @@ impl Meter {
             let target = &mut self.cluster.nodes[follower as usize - 1].shard;
             target.peer_bytes(NodeId(leader), &sent).expect("frames of a peer");
             target.turn();
-            while !target.disk().pending().is_empty() {
-                let completion = target.disk().finish(0);
+            while !target.disk::<MemDisk>().pending().is_empty() {
+                let completion = target.disk::<MemDisk>().finish(0);
                 target.disk_done(completion);
             }
             target.turn();
@@ -105,8 +106,8 @@ impl Meter {
         }
         self.on_leader(|meter| {
             let node = &mut meter.cluster.nodes[slot];
-            while !node.shard.disk().pending().is_empty() {
-                let completion = node.shard.disk().finish(0);
+            while !node.shard.disk::<MemDisk>().pending().is_empty() {
+                let completion = node.shard.disk::<MemDisk>().finish(0);
                 node.shard.disk_done(completion);
             }
             node.shard.turn();

@@ -37,7 +37,7 @@ fn run_in_short_turns(cluster: &mut Cluster, ticks: u32) -> u64 {
 
 #[test]
 fn a_large_state_is_sorted_saved_and_replaced_in_short_turns() {
-    let mut cluster = Cluster::with(3, SnapshotSettings { patience_ticks: 20, ..SnapshotSettings::default() });
+    let mut cluster = Cluster::with(3, SnapshotSettings { timeout_ticks: 20, ..SnapshotSettings::default() });
     let group = group_of("{k}");
     let leader = cluster.leader(group);
     fill(&mut cluster, leader, KEYS, lasting);
@@ -70,7 +70,7 @@ fn under_load_one_replica_at_a_time_writes_a_snapshot_that_fell_due() {
     for _ in 0..280 {
         (0..2).for_each(|_| _ = cluster.ask(leader, &put("{k}", "v")));
         cluster.tick(1);
-        let replicas = cluster.nodes.iter().flat_map(|node| node.shard.sample().groups);
+        let replicas = cluster.nodes.iter().flat_map(|node| node.shard.sample(&Default::default()).groups);
         assert!(replicas.filter(|replica| replica.snapshot_state == 1).count() <= 1);
     }
     assert!((1..=3).all(|node| cluster.status(node, group).snapshot_index >= 300));

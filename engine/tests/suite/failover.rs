@@ -1,6 +1,6 @@
 //! How soon a lost leader is replaced, and by whom. The election timeout is 10 to 20 ticks.
 
-use ringraft_net::internal::ShardReport;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::{AdminRequest, Outcome};
 use ringraft_raft::NodeId;
 

@@ -28,7 +28,7 @@ fn wal_config() -> ValidConfig {
     config.validate(WalIdentity { cluster: [1; 16], node: 1, shard: 0 }).unwrap()
 }
 
-fn shard(peers: &[u64]) -> Shard<MemDisk> {
+fn shard(peers: &[u64]) -> Shard {
     let nodes = [1].iter().chain(peers).map(|node| (NodeId(*node), vec![format!("n{node}:1")]));
     let mut settings = ShardSettings::new(NodeId(1), 0, Arc::new(Topology::initial(nodes, 2, 1, 3).unwrap()));
     settings.consensus = Config {
@@ -45,17 +45,17 @@ fn shard(peers: &[u64]) -> Shard<MemDisk> {
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (64 << 10, 0);
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).unwrap();
-    let mut shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), disk).unwrap();
+    let mut shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), Box::new(disk)).unwrap();
     (0..12).for_each(|_| turn(&mut shard, true));
     shard
 }
 
-fn turn(shard: &mut Shard<MemDisk>, tick: bool) {
+fn turn(shard: &mut Shard, tick: bool) {
     if tick {
         shard.tick();
     }
-    while !shard.disk().pending().is_empty() {
-        let completion = shard.disk().finish(0);
+    while !shard.disk::<MemDisk>().pending().is_empty() {
+        let completion = shard.disk::<MemDisk>().finish(0);
         shard.disk_done(completion);
     }
     shard.turn();

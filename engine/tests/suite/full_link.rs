@@ -4,8 +4,7 @@
 use std::sync::Arc;
 
 use ringraft_engine::shard::board::NodeBoard;
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::Outcome;
+use ringraft_net::wire::{AdminCommand, Outcome};
 use ringraft_raft::NodeId;
 
 use crate::cluster::{Cluster, TICK_US, put, settings_of, with};

@@ -7,9 +7,8 @@ use ringraft_engine::server::{Greeting, HostCommand, Local, SenderId, SenderStep
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
-use ringraft_net::internal::{Tagged, append_no_leases};
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{PROTOCOL_VERSION, PeerBody, PeerMessage};
+use ringraft_net::wire::{PROTOCOL_VERSION, PeerBody, PeerMessage, Tagged, append_no_leases};
 use ringraft_raft::NodeId;
 use ringraft_sim::kit::TestShard;
 use ringraft_wal::mem::MemDisk;
@@ -18,12 +17,12 @@ use crate::cluster::{settings, start_with, wal_config};
 
 /// One of two nodes, with its sender to the other one.
 struct Server {
-    server: ShardServer<MemDisk, ()>,
+    server: ShardServer<()>,
     board: NodeBoard,
     sender: SenderId,
 }
 
-fn next_sender(server: &mut ShardServer<MemDisk, ()>) -> Option<SenderId> {
+fn next_sender(server: &mut ShardServer<()>) -> Option<SenderId> {
     std::iter::from_fn(|| server.next_command()).find_map(|command| match command {
         HostCommand::Link(sender) => Some(sender),
         _ => None,
@@ -87,7 +86,7 @@ fn a_leader_is_taken_for_dead_only_if_every_address_refuses() {
         let body = PeerBody::AppendEntries { prev_term: 0, prev_index: 0, leader_commit: 0, count: 0 };
         PeerMessage { group: 0, term: 1, body }.append_frame(&mut frames);
         server.shard_mut().peer_bytes(NodeId(2), &frames).unwrap();
-        let leader = |server: &ShardServer<MemDisk, ()>| server.shard().status().groups[0].leader;
+        let leader = |server: &ShardServer<()>| server.shard().status().groups[0].leader;
 
         server.failed(sender, String::from("no connection"), &mut board);
         while !matches!(server.next_step(sender), SenderStep::Resolve(_)) {}

@@ -2,7 +2,7 @@
 //! entries again.
 
 use crate::cluster::{Cluster, get, group_of, put, value};
-use ringraft_engine::ports::losses::LossStatus;
+use ringraft_net::status_report::LossReport;
 use ringraft_net::wire::Outcome;
 
 fn write(cluster: &mut Cluster, numbers: std::ops::Range<u32>) {
@@ -31,7 +31,7 @@ fn a_lost_end_of_the_log_is_noticed_by_both_sides_and_made_good() {
     cluster.restart_with(loser, before);
     assert_eq!(cluster.status(loser, group).last_index, kept);
     cluster.tick(20);
-    let loss = LossStatus { group, node: loser, first_index: kept + 1, last_index: last };
+    let loss = LossReport { group, node: loser, first_index: kept + 1, last_index: last };
     for node in [leader, loser] {
         let shard = &mut cluster.nodes[node as usize - 1].shard;
         assert_eq!(shard.status().losses, [loss], "node {node}");

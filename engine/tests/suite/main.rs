@@ -15,6 +15,7 @@ mod membership;
 mod membership_random;
 mod metrics;
 mod nodes;
+mod oldest_protocol;
 mod overload;
 mod own_disk;
 mod quiet;

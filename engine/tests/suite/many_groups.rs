@@ -2,6 +2,7 @@
 
 use crate::cluster::{Cluster, put, settings_of, with};
 use ringraft_net::slots::group_of_key;
+use ringraft_wal::mem::MemDisk;
 
 const GROUPS: u32 = 32;
 const ROUNDS: usize = 400;
@@ -33,7 +34,7 @@ fn times_read(cluster: &mut Cluster) -> f64 {
             "group {group}: {states:?}"
         );
     }
-    let most = cluster.nodes.iter_mut().map(|node| node.shard.disk().read_bytes()).max();
+    let most = cluster.nodes.iter_mut().map(|node| node.shard.disk::<MemDisk>().read_bytes()).max();
     most.expect("three nodes") as f64 / LOG_BYTES as f64
 }
 

@@ -24,7 +24,7 @@ fn eager() -> SnapshotSettings {
         log_entries: 40,
         chunk_bytes: ChunkBytes::new(4096).expect("a block"),
         segments: 1,
-        patience_ticks: 20,
+        timeout_ticks: 20,
         ..SnapshotSettings::default()
     }
 }
@@ -130,8 +130,12 @@ fn a_group_shrinks_from_five_to_three_to_one_and_nothing_is_left_behind() {
     cluster.tick(10);
     assert_eq!(holders(&cluster), [3]);
     for node in [1, 2, 4, 5] {
-        let left =
-            cluster.nodes[node as usize - 1].shard.disk().snapshots().keys().filter(|name| name.group == group());
+        let left = cluster.nodes[node as usize - 1]
+            .shard
+            .disk::<MemDisk>()
+            .snapshots()
+            .keys()
+            .filter(|name| name.group == group());
         assert_eq!(left.count(), 0, "node {node} has snapshots of the group");
         cluster.crash(node);
         cluster.restart(node);
@@ -385,7 +389,7 @@ fn a_crash_before_the_replica_is_discarded_for_good_leaves_it_whole() {
     assert_eq!(holders(&cluster), [1, 2, 3]);
     let made = cluster.nodes[3].shard.create_replica(group());
     assert!(made.is_err_and(|error| error.is_retryable()), "it is not gone from the disk");
-    let busy = cluster.nodes[3].shard.disk().snapshots().keys().any(|name| name.group == group());
+    let busy = cluster.nodes[3].shard.disk::<MemDisk>().snapshots().keys().any(|name| name.group == group());
     assert!(busy, "its snapshots stay until it is gone for good");
     cluster.crash(4);
     cluster.targets.clear();
@@ -508,7 +512,7 @@ fn a_log_with_a_configuration_of_another_program_is_not_guessed_at() {
     disk.run(&mut wal, &mut Vec::new()).expect("flushed");
     let recovered = disk.recover(&config).expect("a sound log");
     let restored =
-        Shard::from_log(crate::cluster::settings(1, 3), config, recovered, BTreeMap::new(), disk).map(|_| ());
+        Shard::from_log(crate::cluster::settings(1, 3), config, recovered, BTreeMap::new(), Box::new(disk)).map(|_| ());
     assert_eq!(restored, Err(RestoreError::Configuration { group: 1, index: 1, error: ConfigurationError::Version }),);
 }
 

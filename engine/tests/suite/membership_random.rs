@@ -37,7 +37,7 @@ fn eager() -> SnapshotSettings {
         log_entries: 16,
         chunk_bytes: ChunkBytes::new(4096).expect("a block"),
         segments: 1,
-        patience_ticks: 20,
+        timeout_ticks: 20,
         ..SnapshotSettings::default()
     }
 }

@@ -12,11 +12,11 @@ use ringraft_net::wire::Outcome;
 const WRITES: u64 = 20;
 
 fn sample(cluster: &Cluster, node: u64) -> ShardSample {
-    cluster.nodes[node as usize - 1].shard.sample()
+    cluster.nodes[node as usize - 1].shard.sample(&Default::default())
 }
 
 fn group(sample: &ShardSample, group: u32) -> GroupSample {
-    sample.groups.iter().find(|one| one.group == group).expect("a replica").clone()
+    sample.groups.iter().find(|one| one.status.group == group).expect("a replica").clone()
 }
 
 /// A cluster, the group of "a", its leader.
@@ -42,8 +42,8 @@ fn entries_commits_and_applied_entries_are_those_that_were_written() {
         assert_eq!(now.tally.entries - before.tally.entries, expected, "node {node}");
         assert_eq!(now.tally.commits - before.tally.commits, expected, "node {node}");
         assert_eq!(now.tally.applied - before.tally.applied, expected, "node {node}");
-        assert_eq!((now.state == ReplicaState::Leader, now.leader), (node == leader, leader));
-        assert_eq!((now.keys, now.apply_lag()), (1, 0));
+        assert_eq!((now.state == ReplicaState::Leader, now.status.leader), (node == leader, Some(leader)));
+        assert_eq!((now.status.keys, now.apply_lag()), (1, 0));
         assert!(shard.tally.entries >= now.tally.entries && shard.latencies.flush.count() > 0);
     }
     let led = group(&sample(&cluster, leader), number);
@@ -118,7 +118,7 @@ fn a_shard_shows_itself_once_a_second_and_a_reader_needs_no_shard() {
     }
     assert_eq!(shown, 2, "report_ticks is 20");
     let text = render(NodeSample::new(board.samples(), ProcessSample::default()));
-    let term = group(&sample(&cluster, leader), 0).term;
+    let term = group(&sample(&cluster, leader), 0).status.term;
     assert!(text.contains(&format!("\nraft_term_current{{group=\"0\"}} {term}\n")), "{text}");
     assert!(text.contains(&format!("\nringraft_node_info{{node=\"{leader}\",version=")), "{text}");
 }
@@ -126,7 +126,7 @@ fn a_shard_shows_itself_once_a_second_and_a_reader_needs_no_shard() {
 #[test]
 fn what_replicas_become_is_reported_once_and_in_order() {
     let (mut cluster, number, leader) = serving();
-    let term = group(&sample(&cluster, leader), number).term;
+    let term = group(&sample(&cluster, leader), number).status.term;
     for id in 1..=3 {
         let shard = &mut cluster.nodes[id as usize - 1].shard;
         let mut board = NodeBoard::new(Arc::clone(shard.topology()));

@@ -23,7 +23,7 @@ fn a_token_without_a_lease_is_deleted_within_the_bound_of_a_queue_that_clients_k
             node.show_clock();
             node.shard.tick();
         }
-        assert_eq!(cluster.status(leader, group).waiting, PROPOSALS_MAX);
+        assert_eq!(cluster.status(leader, group).waiting, PROPOSALS_MAX as u64);
         cluster.settle();
     }
     assert_eq!(cluster.ask(leader, &get("{k}:token")), Some(Outcome::Done(vec![OperationResult::Value(None)])));

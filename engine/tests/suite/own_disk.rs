@@ -43,7 +43,7 @@ fn writes_go_on_and_reach_the_disk_afterwards() {
     cluster.nodes[leader as usize - 1].flushing = true;
     cluster.settle();
     let status = cluster.status(leader, group_of("a"));
-    assert_eq!((status.durable_index, status.role), (status.last_index, "leader"));
+    assert_eq!((status.durable_index, status.role.as_str()), (status.last_index, "leader"));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! Tests only.
 
 use ringraft_net::wire::AdminRequest;
+use ringraft_wal::mem::MemDisk;
 
 use crate::cluster::{Cluster, TICK_US, group_of, put};
 
@@ -43,9 +44,9 @@ fn a_scrub_does_not_look_for_a_snapshot_that_was_removed_before_a_restart() {
         assert!(counters.scrubs > 0);
         counters.damages_found
     };
-    cluster.nodes[0].shard.disk().snapshots_mut().values_mut().next().expect("the older one").fill(0);
+    cluster.nodes[0].shard.disk::<MemDisk>().snapshots_mut().values_mut().next().expect("the older one").fill(0);
     assert_eq!(damages_found(&mut cluster), 1);
-    assert_eq!(cluster.nodes[0].shard.disk().snapshots().len(), 1, "the node has removed it");
+    assert_eq!(cluster.nodes[0].shard.disk::<MemDisk>().snapshots().len(), 1, "the node has removed it");
     cluster.restart(1);
     assert_eq!(damages_found(&mut cluster), 0);
 }

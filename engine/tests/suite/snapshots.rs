@@ -16,7 +16,7 @@ fn eager() -> SnapshotSettings {
         log_entries: 40,
         chunk_bytes: ChunkBytes::new(4096).expect("a block"),
         segments: 1,
-        patience_ticks: 20,
+        timeout_ticks: 20,
         ..SnapshotSettings::default()
     }
 }
@@ -65,7 +65,7 @@ fn logs_stay_short_and_restarts_begin_at_a_snapshot() {
     for node in 1..=3 {
         let status = cluster.status(node, group);
         assert!(status.first_index > 400, "node {node} holds its log from {} on", status.first_index);
-        let files = cluster.nodes[node as usize - 1].shard.disk().snapshots().keys();
+        let files = cluster.nodes[node as usize - 1].shard.disk::<MemDisk>().snapshots().keys();
         assert!(files.filter(|name| name.group == group).count() <= 3, "old files go");
     }
     for node in 1..=3 {
@@ -116,11 +116,11 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     let victim = (1..=3).find(|node| *node != leader).expect("a follower");
     let slot = victim as usize - 1;
     cluster.crash(victim);
-    let mut names: Vec<_> = cluster.nodes[slot].shard.disk().snapshots().keys().copied().collect();
+    let mut names: Vec<_> = cluster.nodes[slot].shard.disk::<MemDisk>().snapshots().keys().copied().collect();
     names.retain(|name| name.group == group);
     let [.., older, newest] = names[..] else { panic!("two snapshots: {names:?}") };
     let damage = |cluster: &mut Cluster, name, bit: u8| {
-        let bytes = cluster.nodes[slot].shard.disk().snapshots_mut().get_mut(&name).expect("a file");
+        let bytes = cluster.nodes[slot].shard.disk::<MemDisk>().snapshots_mut().get_mut(&name).expect("a file");
         let middle = bytes.len() / 2;
         bytes[middle] ^= bit;
     };
@@ -129,14 +129,14 @@ fn a_damaged_snapshot_falls_back_to_the_one_before_and_two_damaged_ones_are_an_e
     assert_eq!(cluster.status(victim, group).last_applied, older.index, "the one before, then the log");
     same_state(&mut cluster, 3);
     cluster.crash(victim);
-    let names: Vec<_> = cluster.nodes[slot].shard.disk().snapshots().keys().copied().collect();
+    let names: Vec<_> = cluster.nodes[slot].shard.disk::<MemDisk>().snapshots().keys().copied().collect();
     let names: Vec<_> = names.into_iter().filter(|name| name.group == group).collect();
     names.iter().for_each(|name| damage(&mut cluster, *name, 2));
     let recovered = {
         let config = wal_config(victim);
-        cluster.nodes[slot].shard.disk().recover(&config).expect("the log itself is whole")
+        cluster.nodes[slot].shard.disk::<MemDisk>().recover(&config).expect("the log itself is whole")
     };
-    let disk = cluster.nodes[slot].shard.disk();
+    let disk = cluster.nodes[slot].shard.disk::<MemDisk>();
     let read = |name, loader: &mut ringraft_engine::snapshot::FileLoader| {
         loader.push(&disk.snapshots()[&name]).map_err(|error| error.to_string())
     };
@@ -169,8 +169,8 @@ fn a_snapshot_that_is_reported_as_taken_survives_a_power_failure() {
             return assert_eq!(cluster.status(1, 0).snapshot_index, index);
         }
         let shard = &mut cluster.nodes[0].shard;
-        if !shard.disk().pending().is_empty() {
-            let completion = shard.disk().finish(0);
+        if !shard.disk::<MemDisk>().pending().is_empty() {
+            let completion = shard.disk::<MemDisk>().finish(0);
             shard.disk_done(completion);
         }
     }
@@ -226,7 +226,7 @@ fn a_replica_that_cannot_catch_up_is_named_and_still_takes_its_snapshot() {
 
 #[test]
 fn a_replica_that_knows_the_commit_index_but_cannot_apply_it_is_named() {
-    let slow = SnapshotSettings { patience_ticks: 2, send_bytes_per_tick: 1, ..eager() };
+    let slow = SnapshotSettings { timeout_ticks: 2, send_bytes_per_tick: 1, ..eager() };
     let (mut cluster, group) = (Cluster::with(3, slow), group_of("{k}"));
     let leader = cluster.leader(group);
     let away = leader % 3 + 1;
@@ -327,7 +327,7 @@ fn a_leader_takes_a_new_snapshot_however_often_it_fails_to_send_its_damaged_ones
     cluster.administrate(leader, &AdminRequest::Snapshot { group });
     cluster.tick(40);
     write(&mut cluster, 300, 1); // too little for a snapshot to fall due
-    cluster.nodes[slot].shard.disk().snapshots_mut().values_mut().for_each(|file| file.fill(0));
+    cluster.nodes[slot].shard.disk::<MemDisk>().snapshots_mut().values_mut().for_each(|file| file.fill(0));
     cluster.restart(away);
     cluster.tick(100);
     assert!(cluster.nodes[slot].shard.status().counters.snapshots_failed > 0);
@@ -360,9 +360,9 @@ fn a_received_snapshot_keeps_its_file_while_it_waits_for_space_in_the_log() {
     }
     cluster.tick(20);
     assert_eq!(cluster.status(3, group).last_applied, 0, "it waits");
-    assert!(cluster.nodes[2].shard.disk().snapshots().contains_key(&name));
+    assert!(cluster.nodes[2].shard.disk::<MemDisk>().snapshots().contains_key(&name));
 
-    cluster.nodes[2].shard.disk().files_max = None;
+    cluster.nodes[2].shard.disk::<MemDisk>().files_max = None;
     cluster.tick(100);
     cluster.restart(3);
     assert_eq!(cluster.status(3, group).last_applied, last_index);

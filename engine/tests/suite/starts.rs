@@ -14,8 +14,14 @@ fn a_shard_makes_no_file_before_its_first_tick() {
     let config = wal_config(1);
     let disk = MemDisk::new(&config, 0);
     let recovered = disk.recover(&config).unwrap();
-    let mut shard = Shard::from_log(settings(1, 3), config, recovered, BTreeMap::new(), disk).unwrap();
-    assert!(shard.disk().pending().is_empty());
+    let mut shard = Shard::from_log(settings(1, 3), config, recovered, BTreeMap::new(), Box::new(disk)).unwrap();
+    assert!(shard.disk::<MemDisk>().pending().is_empty());
     shard.tick();
-    assert!(shard.disk().pending().iter().any(|operation| matches!(operation, DiskOperation::CreateSegment { .. })));
+    assert!(
+        shard
+            .disk::<MemDisk>()
+            .pending()
+            .iter()
+            .any(|operation| matches!(operation, DiskOperation::CreateSegment { .. }))
+    );
 }

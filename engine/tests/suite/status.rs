@@ -1,37 +1,38 @@
-//! The JSON of a shard's status.
+//! The status of a shard, as clients and the metrics get it.
 
-use serde_json::Value;
+use ringraft_net::status_report::ShardReport;
+use serde_json::json;
 
 use crate::cluster::{Cluster, settings_of};
 
-/// Asserts that `whole` has every key of `part`, at any depth, with the same value.
-fn assert_contains(whole: &Value, part: &Value, path: &str) {
-    match part {
-        Value::Object(fields) => {
-            for (key, value) in fields {
-                let path = format!("{path}.{key}");
-                assert_contains(whole.get(key).unwrap_or_else(|| panic!("{path} is missing")), value, &path);
-            }
-        }
-        Value::Array(items) => {
-            assert_eq!(whole.as_array().map(Vec::len), Some(items.len()), "{path}");
-            for (position, item) in items.iter().enumerate() {
-                assert_contains(&whole[position], item, &format!("{path}[{position}]"));
-            }
-        }
-        _ => assert_eq!(whole, part, "{path}"),
+fn running_cluster() -> Cluster {
+    let mut cluster = Cluster::of((1..=4).map(|node| settings_of(node, 4, 4)));
+    cluster.leader(0);
+    cluster.tick(100);
+    cluster
+}
+
+#[test]
+fn a_client_reads_every_value_of_the_status() {
+    for node in &running_cluster().nodes {
+        let read = ShardReport::parse(&node.shard.status_json()).unwrap();
+        assert!(!read.groups.is_empty());
+        assert_eq!(json!(read), json!(node.shard.status()));
     }
 }
 
 #[test]
-fn the_json_has_every_value_of_the_frozen_status() {
-    let mut cluster = Cluster::of((1..=4).map(|node| settings_of(node, 4, 4)));
-    cluster.leader(0);
-    cluster.tick(100);
+fn the_metrics_have_the_values_of_the_status() {
+    for node in &running_cluster().nodes {
+        let status = node.shard.status();
+        let sample = node.shard.sample(&Default::default());
 
-    for node in &cluster.nodes {
-        let frozen = serde_json::to_value(node.shard.status()).unwrap();
-        let json: Value = serde_json::from_str(&node.shard.status_json()).unwrap();
-        assert_contains(&json, &frozen, "status");
+        let sampled = ShardReport {
+            groups: sample.groups.into_iter().map(|group| group.status).collect(),
+            nodes: status.nodes.clone(),
+            elsewhere: status.elsewhere.clone(),
+            ..sample.status
+        };
+        assert_eq!(json!(sampled), json!(status));
     }
 }

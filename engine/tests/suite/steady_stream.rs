@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use crate::cluster::{Cluster, get, group_of, put, settings, with};
 use ringraft_engine::ports::views::GroupView;
 use ringraft_net::wire::AdminRequest;
+use ringraft_wal::mem::MemDisk;
 
 const STEP_US: u64 = 50;
 const STEPS_A_TICK: u64 = 200;
@@ -83,7 +84,7 @@ fn a_follower_starts_a_large_flush_before_it_applies() {
         cluster.turn(slot);
         let seen = view(&cluster, follower, group);
         assert_eq!(seen.last_applied < seen.commit_index, is_put_off, "{bytes} bytes");
-        assert!(!cluster.nodes[slot].shard.disk().pending().is_empty(), "the flush is under way");
+        assert!(!cluster.nodes[slot].shard.disk::<MemDisk>().pending().is_empty(), "the flush is under way");
         assert_eq!(cluster.nodes[slot].shard.wants_turn(), is_put_off);
         cluster.turn(slot);
         assert_eq!(view(&cluster, follower, group).last_applied, seen.commit_index, "it does not wait for the disk");

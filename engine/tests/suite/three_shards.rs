@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, GROUPS, get, group_of, put, value};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Outcome, Request};
+use ringraft_wal::mem::MemDisk;
 
 #[test]
 fn writes_are_replicated_and_read_back_from_the_leader_only() {
@@ -214,7 +215,7 @@ fn replies_carry_the_term_of_their_entry() {
 fn a_full_disk_stops_no_node_and_elections_wait_for_space() {
     let mut cluster = Cluster::new(3);
     for node in &mut cluster.nodes {
-        node.shard.disk().files_max = Some(3);
+        node.shard.disk::<MemDisk>().files_max = Some(3);
     }
     let large = "x".repeat(50_000);
     let (mut number, mut leader) = (0, cluster.leader(group_of("a")));
@@ -227,11 +228,11 @@ fn a_full_disk_stops_no_node_and_elections_wait_for_space() {
         cluster.crash(leader);
         cluster.tick(100);
         cluster.restart(leader);
-        cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);
+        cluster.nodes[leader as usize - 1].shard.disk::<MemDisk>().files_max = Some(3);
         leader = leader % 3 + 1;
     }
     for node in &mut cluster.nodes {
-        node.shard.disk().files_max = None;
+        node.shard.disk::<MemDisk>().files_max = None;
     }
     cluster.tick(100);
     let leader = cluster.leader(group_of("a"));
@@ -247,7 +248,7 @@ fn a_sole_voter_with_a_learner_waits_for_space_too() {
         cluster.retarget(group, &[1], &[2]);
         cluster.settle_members(group);
     }
-    cluster.nodes[0].shard.disk().files_max = Some(3);
+    cluster.nodes[0].shard.disk::<MemDisk>().files_max = Some(3);
     let large = "x".repeat(50_000);
     let mut number = 0;
     while let Some(Outcome::Done(_)) = cluster.ask(1, &put("a", &format!("{number}{large}"))) {
@@ -257,10 +258,10 @@ fn a_sole_voter_with_a_learner_waits_for_space_too() {
     for _ in 0..20 {
         cluster.crash(1);
         cluster.restart(1);
-        cluster.nodes[0].shard.disk().files_max = Some(3);
+        cluster.nodes[0].shard.disk::<MemDisk>().files_max = Some(3);
         cluster.tick(100); // it would be elected by itself, several times: `settle` asserts that this is not fatal
     }
-    cluster.nodes[0].shard.disk().files_max = None;
+    cluster.nodes[0].shard.disk::<MemDisk>().files_max = None;
     cluster.tick(100);
     assert_eq!(cluster.leader(group_of("a")), 1);
     assert!(matches!(cluster.ask(1, &put("a", "space again")), Some(Outcome::Done(_))));

@@ -6,6 +6,7 @@ use crate::cluster::{Cluster, GROUPS, get, group_of, put, value};
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Outcome, PROTOCOL_VERSION, TransferWish};
 use ringraft_raft::NodeId;
+use ringraft_wal::mem::MemDisk;
 
 /// A cluster where "a" is written, its group, and that group's leader.
 fn written() -> (Cluster, u32, u64) {
@@ -221,7 +222,7 @@ fn a_write_gets_through_between_two_failed_handovers_to_a_preferred_node() {
 fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
     let (mut cluster, group, leader) = written();
     cluster.tick(25); // all have reported that they are fit
-    cluster.nodes[leader as usize - 1].shard.disk().files_max = Some(3);
+    cluster.nodes[leader as usize - 1].shard.disk::<MemDisk>().files_max = Some(3);
     let large = "x".repeat(50_000);
     let mut number = 0;
     while let Some(Outcome::Done(_)) = cluster.ask(leader, &put("a", &format!("{number}{large}"))) {
@@ -240,7 +241,7 @@ fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
 fn campaign_of_full_leaders_that_do_not_hand_over_to_full_followers() {
     let (mut cluster, group, _) = written();
     for node in &mut cluster.nodes {
-        node.shard.disk().files_max = Some(3);
+        node.shard.disk::<MemDisk>().files_max = Some(3);
     }
     let large = "x".repeat(50_000);
     let mut terms = Vec::new();

@@ -260,7 +260,7 @@ fn a_replica_that_gets_a_snapshot_or_restarts_says_what_it_cannot_send() {
         log_entries: 40,
         chunk_bytes: ChunkBytes::new(4096).expect("a block"),
         segments: 1,
-        patience_ticks: 20,
+        timeout_ticks: 20,
         ..SnapshotSettings::default()
     };
     let mut cluster = Cluster::with(3, snapshots);

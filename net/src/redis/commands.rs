@@ -5,7 +5,6 @@
 //! it only when all members understand it. A wrong result is corrected before the log, in [`super::respell`].
 
 use super::command::{Strings, Words, strings};
-use super::custom::CustomVerb;
 
 /// Longest wait of a command that blocks, in seconds.
 const WAIT_S_MAX: f64 = 1e9;
@@ -46,6 +45,7 @@ pub enum Verb {
     ExpireAt,
     ExpireTime,
     FlushAll,
+    FlushKeys,
     Get,
     GetDel,
     GetEx,
@@ -174,11 +174,8 @@ pub struct Command {
     pub counted: i32,
     /// The command's identifier.
     pub verb: Verb,
-    /// The peer protocol version that introduced the command.
+    /// The peer protocol version that introduced the command; 0 if every peer knows it.
     pub since: u16,
-    /// Set for a command that `Verb` has no variant for. `verb` then names the closest existing command.
-    #[doc(hidden)]
-    pub custom: Option<CustomVerb>,
     class: Class,
     /// The reply reveals no values, so write permission without read permission is enough.
     is_blind: bool,
@@ -213,14 +210,6 @@ impl Command {
 
     const fn counted(self, counted: i32) -> Self {
         Self { counted, ..self }
-    }
-
-    const fn since(self, since: u16) -> Self {
-        Self { since, ..self }
-    }
-
-    const fn custom(self, verb: CustomVerb, since: u16) -> Self {
-        Self { custom: Some(verb), since, ..self }
     }
 
     /// The command's class, given its arguments.
@@ -277,10 +266,10 @@ const fn home_of(name: &[u8]) -> Option<usize> {
 
 /// `ONCE key name mark ms`, as the last command, makes a request idempotent. Gateways add it on behalf of their
 /// clients. It is hidden from Redis clients and scripts, and does nothing by itself.
-static ONCE: Command = write("once", 5, ONE, Verb::Once).since(6);
+static ONCE: Command = write("once", 5, ONE, Verb::Once);
 
 /// `FLUSHKEYS` is `FLUSHALL`, but keeps the answers of `ONCE`. It is hidden from Redis clients and scripts.
-pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushAll).custom(CustomVerb::FlushKeys, 7);
+pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushKeys);
 
 /// The commands that replicas execute, but that Redis clients and scripts do not see. They are written in upper case.
 static HIDDEN: &[&Command] = &[&FLUSH_KEYS];
@@ -371,33 +360,33 @@ const PAIRS: (i32, i32, i32) = (1, -1, 2);
 const GROUP: (i32, i32, i32) = (0, 0, 0);
 
 const fn read(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Read, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 0, class: Class::Read, is_blind: false }
 }
 
 /// A write whose reply reveals no values.
 const fn blind(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Write, is_blind: true }
+    Command { name, arity, keys, counted: 0, verb, since: 0, class: Class::Write, is_blind: true }
 }
 
 const fn write(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Write, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 0, class: Class::Write, is_blind: false }
 }
 
 const fn exchange(name: &'static str, arity: i32, keys: (i32, i32, i32), verb: Verb) -> Command {
-    Command { name, arity, keys, counted: 0, verb, since: 5, custom: None, class: Class::Exchange, is_blind: false }
+    Command { name, arity, keys, counted: 0, verb, since: 0, class: Class::Exchange, is_blind: false }
 }
 
 /// All commands, sorted by name.
 pub static COMMANDS: &[Command] = &[
     write("append", 3, ONE, Verb::Append),
-    exchange("blmove", 6, TWO, Verb::BLMove).since(6),
-    exchange("blmpop", -5, GROUP, Verb::BLMPop).counted(2).since(6),
-    exchange("blpop", -3, (1, -2, 1), Verb::BLPop).since(6),
-    exchange("brpop", -3, (1, -2, 1), Verb::BRPop).since(6),
-    exchange("brpoplpush", 4, TWO, Verb::BRPopLPush).since(6),
-    exchange("bzmpop", -5, GROUP, Verb::BZMPop).counted(2).since(6),
-    exchange("bzpopmax", -3, (1, -2, 1), Verb::BZPopMax).since(6),
-    exchange("bzpopmin", -3, (1, -2, 1), Verb::BZPopMin).since(6),
+    exchange("blmove", 6, TWO, Verb::BLMove),
+    exchange("blmpop", -5, GROUP, Verb::BLMPop).counted(2),
+    exchange("blpop", -3, (1, -2, 1), Verb::BLPop),
+    exchange("brpop", -3, (1, -2, 1), Verb::BRPop),
+    exchange("brpoplpush", 4, TWO, Verb::BRPopLPush),
+    exchange("bzmpop", -5, GROUP, Verb::BZMPop).counted(2),
+    exchange("bzpopmax", -3, (1, -2, 1), Verb::BZPopMax),
+    exchange("bzpopmin", -3, (1, -2, 1), Verb::BZPopMin),
     write("copy", -3, TWO, Verb::Copy),
     read("dbsize", 1, GROUP, Verb::DbSize),
     write("decr", 2, ONE, Verb::Decr),
@@ -416,39 +405,39 @@ pub static COMMANDS: &[Command] = &[
     exchange("getex", -2, ONE, Verb::GetEx),
     read("getrange", 4, ONE, Verb::GetRange),
     exchange("getset", 3, ONE, Verb::GetSet),
-    write("hdel", -3, ONE, Verb::HDel).since(6),
-    read("hexists", 3, ONE, Verb::HExists).since(6),
-    read("hget", 3, ONE, Verb::HGet).since(6),
-    read("hgetall", 2, ONE, Verb::HGetAll).since(6),
-    write("hincrby", 4, ONE, Verb::HIncrBy).since(6),
-    write("hincrbyfloat", 4, ONE, Verb::HIncrByFloat).since(6),
-    read("hkeys", 2, ONE, Verb::HKeys).since(6),
-    read("hlen", 2, ONE, Verb::HLen).since(6),
-    read("hmget", -3, ONE, Verb::HMGet).since(6),
-    write("hmset", -4, ONE, Verb::HMSet).since(6),
-    read("hrandfield", -2, ONE, Verb::HRandField).since(6),
-    read("hscan", -3, ONE, Verb::HScan).since(6),
-    write("hset", -4, ONE, Verb::HSet).since(6),
-    write("hsetnx", 4, ONE, Verb::HSetNx).since(6),
-    read("hstrlen", 3, ONE, Verb::HStrLen).since(6),
-    read("hvals", 2, ONE, Verb::HVals).since(6),
+    write("hdel", -3, ONE, Verb::HDel),
+    read("hexists", 3, ONE, Verb::HExists),
+    read("hget", 3, ONE, Verb::HGet),
+    read("hgetall", 2, ONE, Verb::HGetAll),
+    write("hincrby", 4, ONE, Verb::HIncrBy),
+    write("hincrbyfloat", 4, ONE, Verb::HIncrByFloat),
+    read("hkeys", 2, ONE, Verb::HKeys),
+    read("hlen", 2, ONE, Verb::HLen),
+    read("hmget", -3, ONE, Verb::HMGet),
+    write("hmset", -4, ONE, Verb::HMSet),
+    read("hrandfield", -2, ONE, Verb::HRandField),
+    read("hscan", -3, ONE, Verb::HScan),
+    write("hset", -4, ONE, Verb::HSet),
+    write("hsetnx", 4, ONE, Verb::HSetNx),
+    read("hstrlen", 3, ONE, Verb::HStrLen),
+    read("hvals", 2, ONE, Verb::HVals),
     write("incr", 2, ONE, Verb::Incr),
     write("incrby", 3, ONE, Verb::IncrBy),
     write("incrbyfloat", 3, ONE, Verb::IncrByFloat),
     read("keys", 2, GROUP, Verb::Keys),
-    read("lindex", 3, ONE, Verb::LIndex).since(6),
-    write("linsert", 5, ONE, Verb::LInsert).since(6),
-    read("llen", 2, ONE, Verb::LLen).since(6),
-    exchange("lmove", 5, TWO, Verb::LMove).since(6),
-    exchange("lmpop", -4, GROUP, Verb::LMPop).counted(1).since(6),
-    exchange("lpop", -2, ONE, Verb::LPop).since(6),
-    read("lpos", -3, ONE, Verb::LPos).since(6),
-    write("lpush", -3, ONE, Verb::LPush).since(6),
-    write("lpushx", -3, ONE, Verb::LPushX).since(6),
-    read("lrange", 4, ONE, Verb::LRange).since(6),
-    write("lrem", 4, ONE, Verb::LRem).since(6),
-    write("lset", 4, ONE, Verb::LSet).since(6),
-    write("ltrim", 4, ONE, Verb::LTrim).since(6),
+    read("lindex", 3, ONE, Verb::LIndex),
+    write("linsert", 5, ONE, Verb::LInsert),
+    read("llen", 2, ONE, Verb::LLen),
+    exchange("lmove", 5, TWO, Verb::LMove),
+    exchange("lmpop", -4, GROUP, Verb::LMPop).counted(1),
+    exchange("lpop", -2, ONE, Verb::LPop),
+    read("lpos", -3, ONE, Verb::LPos),
+    write("lpush", -3, ONE, Verb::LPush),
+    write("lpushx", -3, ONE, Verb::LPushX),
+    read("lrange", 4, ONE, Verb::LRange),
+    write("lrem", 4, ONE, Verb::LRem),
+    write("lset", 4, ONE, Verb::LSet),
+    write("ltrim", 4, ONE, Verb::LTrim),
     read("mget", -2, ALL, Verb::MGet),
     blind("mset", -3, PAIRS, Verb::MSet),
     blind("msetnx", -3, PAIRS, Verb::MSetNx),
@@ -461,71 +450,71 @@ pub static COMMANDS: &[Command] = &[
     read("randomkey", -1, GROUP, Verb::RandomKey),
     write("rename", 3, TWO, Verb::Rename),
     write("renamenx", 3, TWO, Verb::RenameNx),
-    exchange("rpop", -2, ONE, Verb::RPop).since(6),
-    exchange("rpoplpush", 3, TWO, Verb::RPopLPush).since(6),
-    write("rpush", -3, ONE, Verb::RPush).since(6),
-    write("rpushx", -3, ONE, Verb::RPushX).since(6),
-    write("sadd", -3, ONE, Verb::SAdd).since(6),
+    exchange("rpop", -2, ONE, Verb::RPop),
+    exchange("rpoplpush", 3, TWO, Verb::RPopLPush),
+    write("rpush", -3, ONE, Verb::RPush),
+    write("rpushx", -3, ONE, Verb::RPushX),
+    write("sadd", -3, ONE, Verb::SAdd),
     read("scan", -2, GROUP, Verb::Scan),
-    read("scard", 2, ONE, Verb::SCard).since(6),
-    read("sdiff", -2, ALL, Verb::SDiff).since(6),
-    write("sdiffstore", -3, ALL, Verb::SDiffStore).since(6),
+    read("scard", 2, ONE, Verb::SCard),
+    read("sdiff", -2, ALL, Verb::SDiff),
+    write("sdiffstore", -3, ALL, Verb::SDiffStore),
     blind("set", -3, ONE, Verb::Set),
     blind("setex", 4, ONE, Verb::SetEx),
     blind("setnx", 3, ONE, Verb::SetNx),
     write("setrange", 4, ONE, Verb::SetRange),
-    read("sinter", -2, ALL, Verb::SInter).since(6),
-    read("sintercard", -3, GROUP, Verb::SInterCard).counted(1).since(6),
-    write("sinterstore", -3, ALL, Verb::SInterStore).since(6),
-    read("sismember", 3, ONE, Verb::SIsMember).since(6),
-    read("smembers", 2, ONE, Verb::SMembers).since(6),
-    read("smismember", -3, ONE, Verb::SMIsMember).since(6),
-    write("smove", 4, TWO, Verb::SMove).since(6),
-    exchange("spop", -2, ONE, Verb::SPop).since(6),
-    read("srandmember", -2, ONE, Verb::SRandMember).since(6),
-    write("srem", -3, ONE, Verb::SRem).since(6),
-    read("sscan", -3, ONE, Verb::SScan).since(6),
+    read("sinter", -2, ALL, Verb::SInter),
+    read("sintercard", -3, GROUP, Verb::SInterCard).counted(1),
+    write("sinterstore", -3, ALL, Verb::SInterStore),
+    read("sismember", 3, ONE, Verb::SIsMember),
+    read("smembers", 2, ONE, Verb::SMembers),
+    read("smismember", -3, ONE, Verb::SMIsMember),
+    write("smove", 4, TWO, Verb::SMove),
+    exchange("spop", -2, ONE, Verb::SPop),
+    read("srandmember", -2, ONE, Verb::SRandMember),
+    write("srem", -3, ONE, Verb::SRem),
+    read("sscan", -3, ONE, Verb::SScan),
     read("strlen", 2, ONE, Verb::StrLen),
     read("substr", 4, ONE, Verb::GetRange),
-    read("sunion", -2, ALL, Verb::SUnion).since(6),
-    write("sunionstore", -3, ALL, Verb::SUnionStore).since(6),
+    read("sunion", -2, ALL, Verb::SUnion),
+    write("sunionstore", -3, ALL, Verb::SUnionStore),
     read("touch", -2, ALL, Verb::Exists),
     read("ttl", 2, ONE, Verb::Ttl),
     read("type", 2, ONE, Verb::Type),
     blind("unlink", -2, ALL, Verb::Del),
     read("watch", -2, ALL, Verb::Watch),
-    write("zadd", -4, ONE, Verb::ZAdd).since(6),
-    read("zcard", 2, ONE, Verb::ZCard).since(6),
-    read("zcount", 4, ONE, Verb::ZCount).since(6),
-    read("zdiff", -3, GROUP, Verb::ZDiff).counted(1).since(6),
-    write("zdiffstore", -4, ONE, Verb::ZDiffStore).counted(2).since(6),
-    write("zincrby", 4, ONE, Verb::ZIncrBy).since(6),
-    read("zinter", -3, GROUP, Verb::ZInter).counted(1).since(6),
-    read("zintercard", -3, GROUP, Verb::ZInterCard).counted(1).since(6),
-    write("zinterstore", -4, ONE, Verb::ZInterStore).counted(2).since(6),
-    read("zlexcount", 4, ONE, Verb::ZLexCount).since(6),
-    exchange("zmpop", -4, GROUP, Verb::ZMPop).counted(1).since(6),
-    read("zmscore", -3, ONE, Verb::ZMScore).since(6),
-    exchange("zpopmax", -2, ONE, Verb::ZPopMax).since(6),
-    exchange("zpopmin", -2, ONE, Verb::ZPopMin).since(6),
-    read("zrandmember", -2, ONE, Verb::ZRandMember).since(6),
-    read("zrange", -4, ONE, Verb::ZRange).since(6),
-    read("zrangebylex", -4, ONE, Verb::ZRangeByLex).since(6),
-    read("zrangebyscore", -4, ONE, Verb::ZRangeByScore).since(6),
-    write("zrangestore", -5, TWO, Verb::ZRangeStore).since(6),
-    read("zrank", -3, ONE, Verb::ZRank).since(6),
-    write("zrem", -3, ONE, Verb::ZRem).since(6),
-    write("zremrangebylex", 4, ONE, Verb::ZRemRangeByLex).since(6),
-    write("zremrangebyrank", 4, ONE, Verb::ZRemRangeByRank).since(6),
-    write("zremrangebyscore", 4, ONE, Verb::ZRemRangeByScore).since(6),
-    read("zrevrange", -4, ONE, Verb::ZRevRange).since(6),
-    read("zrevrangebylex", -4, ONE, Verb::ZRevRangeByLex).since(6),
-    read("zrevrangebyscore", -4, ONE, Verb::ZRevRangeByScore).since(6),
-    read("zrevrank", -3, ONE, Verb::ZRevRank).since(6),
-    read("zscan", -3, ONE, Verb::ZScan).since(6),
-    read("zscore", 3, ONE, Verb::ZScore).since(6),
-    read("zunion", -3, GROUP, Verb::ZUnion).counted(1).since(6),
-    write("zunionstore", -4, ONE, Verb::ZUnionStore).counted(2).since(6),
+    write("zadd", -4, ONE, Verb::ZAdd),
+    read("zcard", 2, ONE, Verb::ZCard),
+    read("zcount", 4, ONE, Verb::ZCount),
+    read("zdiff", -3, GROUP, Verb::ZDiff).counted(1),
+    write("zdiffstore", -4, ONE, Verb::ZDiffStore).counted(2),
+    write("zincrby", 4, ONE, Verb::ZIncrBy),
+    read("zinter", -3, GROUP, Verb::ZInter).counted(1),
+    read("zintercard", -3, GROUP, Verb::ZInterCard).counted(1),
+    write("zinterstore", -4, ONE, Verb::ZInterStore).counted(2),
+    read("zlexcount", 4, ONE, Verb::ZLexCount),
+    exchange("zmpop", -4, GROUP, Verb::ZMPop).counted(1),
+    read("zmscore", -3, ONE, Verb::ZMScore),
+    exchange("zpopmax", -2, ONE, Verb::ZPopMax),
+    exchange("zpopmin", -2, ONE, Verb::ZPopMin),
+    read("zrandmember", -2, ONE, Verb::ZRandMember),
+    read("zrange", -4, ONE, Verb::ZRange),
+    read("zrangebylex", -4, ONE, Verb::ZRangeByLex),
+    read("zrangebyscore", -4, ONE, Verb::ZRangeByScore),
+    write("zrangestore", -5, TWO, Verb::ZRangeStore),
+    read("zrank", -3, ONE, Verb::ZRank),
+    write("zrem", -3, ONE, Verb::ZRem),
+    write("zremrangebylex", 4, ONE, Verb::ZRemRangeByLex),
+    write("zremrangebyrank", 4, ONE, Verb::ZRemRangeByRank),
+    write("zremrangebyscore", 4, ONE, Verb::ZRemRangeByScore),
+    read("zrevrange", -4, ONE, Verb::ZRevRange),
+    read("zrevrangebylex", -4, ONE, Verb::ZRevRangeByLex),
+    read("zrevrangebyscore", -4, ONE, Verb::ZRevRangeByScore),
+    read("zrevrank", -3, ONE, Verb::ZRevRank),
+    read("zscan", -3, ONE, Verb::ZScan),
+    read("zscore", 3, ONE, Verb::ZScore),
+    read("zunion", -3, GROUP, Verb::ZUnion).counted(1),
+    write("zunionstore", -4, ONE, Verb::ZUnionStore).counted(2),
 ];
 
 #[cfg(test)]

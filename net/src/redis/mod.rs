@@ -14,7 +14,6 @@ mod answer;
 pub mod collection;
 mod command;
 pub mod commands;
-pub(crate) mod custom;
 pub(crate) mod inline;
 pub(crate) mod pattern_prefix;
 pub mod reply;
@@ -25,6 +24,8 @@ use crate::tls::{Token, TokenError};
 
 pub use answer::{Answer, WRONG_TYPE, error_of};
 pub use command::{ARGUMENTS_MAX, Arguments, ProtocolError, Read, Strings, Words, strings};
+pub use inline::{CommandError, INLINE_BYTES_MAX, read_inline};
+pub use pattern_prefix::matched_prefix;
 pub use reply::Version;
 pub use value::Value;
 

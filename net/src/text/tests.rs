@@ -13,37 +13,57 @@ struct Pieces<'a>(&'a [u8], usize);
 
 impl Read for Pieces<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.read(&mut buffer[..self.1])
+        self.0.by_ref().take(self.1 as u64).read(buffer)
     }
 }
 
-fn lines_of(source: impl Read, encoding: Option<Encoding>) -> io::Result<Vec<Vec<u8>>> {
-    let mut lines = Lines::new(source, encoding);
+fn lines_of(source: impl Read, charset: Option<Charset>) -> Result<Vec<Vec<u8>>, TextError> {
+    let mut lines = Lines::open(source, charset)?;
     std::iter::from_fn(|| lines.next_line(false).transpose()).collect()
 }
 
 #[test]
-fn utf16_needs_no_mark_but_binary_keys_are_not_taken_for_it() {
-    for unit in [u16::to_le_bytes, u16::to_be_bytes] {
-        assert_eq!(decode(&utf16("a\tМосква\r\nb\t上海", unit)).unwrap().0, "a\tМосква\nb\t上海\n");
-        assert_eq!(decode(&utf16("a=ü", unit)).unwrap().0, "a=ü\n");
-    }
-    for bytes in [&b"u\0ada\tBerlin"[..], b"\0\0\0\x07\t1", b"k\ta\0b\0c\0", b"a\0b\0\t12", b"u\0x=1"] {
-        assert_eq!(lines_of(bytes, None).unwrap(), [bytes]);
+fn utf16_without_a_mark_is_refused_at_its_first_line_unless_it_is_named() {
+    for (unit, encoding) in [(u16::to_le_bytes as fn(u16) -> [u8; 2], UTF_16LE), (u16::to_be_bytes, UTF_16BE)] {
+        for text in ["a=ü", "a\tМосква\r\nb\t上海", "Ж\t1\nЯ\t2\n", "Ж=1\r\n"] {
+            let file = utf16(text, unit);
+            let first = Lines::open(&file[..], None).unwrap().next_line(false);
+            assert!(matches!(first, Err(TextError::Nul)), "{text:?} in {encoding:?}: {first:?}");
+
+            let named = lines_of(&file[..], Some(Charset::Named(encoding))).unwrap();
+            assert_eq!(named, Vec::from_iter(text.lines().map(str::as_bytes)));
+        }
+
+        // A line of only non-Latin characters shows no NUL before its end. It has no separator, so it is not a pair.
+        assert!(matches!(lines_of(&utf16("Ж\n", unit)[..], None), Err(TextError::Nul)));
     }
 }
 
 #[test]
-fn only_a_ctrl_z_at_the_very_end_is_dropped() {
-    assert_eq!(lines_of(&b"a\x1a\nb\x1a"[..], None).unwrap(), [&b"a\x1a"[..], b"b"]);
-    assert_eq!(lines_of(&b"b\x1a"[..], Some(Encoding::Bytes)).unwrap(), [b"b\x1a"]);
+fn the_nuls_of_an_export_are_not_taken_for_utf16() {
+    for line in [&b"k\ta\0b\0c\0"[..], b"ab\t\0\0\0\0", b"user\0ada\tBerlin"] {
+        assert!(is_plain(line));
+        assert_eq!(lines_of(&[line, b"\n", line, b"\n"].concat()[..], None).unwrap(), [line, line]);
+    }
 }
 
 #[test]
-fn a_line_that_is_not_utf8_is_windows_1252_and_is_named() {
-    let read = decode(b"gr\xc3\xbcn\nf\xfcr 5 \x80 \x93\x9f\n\xef\xbb\xbfjoined").unwrap();
-    assert_eq!(read, (String::from("grün\nfür 5 € “Ÿ\njoined\n"), Some(2)));
-    assert_eq!(WINDOWS_1252.chars().count(), 32);
+fn a_ctrl_z_at_the_very_end_is_refused() {
+    assert!(matches!(lines_of(&b"a\nb\x1a"[..], None), Err(TextError::CtrlZ)));
+    assert_eq!(lines_of(&b"a\x1a\n"[..], None).unwrap(), [b"a\x1a"]);
+    assert_eq!(lines_of(&b"b\x1a"[..], Some(Charset::Bytes)).unwrap(), [b"b\x1a"]);
+}
+
+#[test]
+fn a_mark_is_dropped_where_files_were_joined() {
+    assert_eq!(decode("\u{feff}a\n\u{feff}\u{fffd}".as_bytes()).unwrap(), "a\n\u{fffd}\n");
+}
+
+#[test]
+fn lines_that_end_with_cr_may_exceed_the_bound_together() {
+    let line = [vec![b'a'; LINE_BYTES_MAX / 2], vec![b'\r']].concat();
+    let lengths = Vec::from_iter(lines_of(&line.repeat(3)[..], None).unwrap().iter().map(Vec::len));
+    assert_eq!(lengths, [LINE_BYTES_MAX / 2; 3]);
 }
 
 #[test]
@@ -52,8 +72,10 @@ fn what_is_not_text_is_named() {
         (&b"PK\x03\x04\x14\0"[..], "Excel workbook"),
         (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
         (b"{\\rtf1\\ansi", "rich text"),
-        (b"\xff\xfea\0\n\0b", "line 2: the file begins as UTF-16"),
-        (b"\xff\xfea\0\n\0\n\0\0\xd8b\0\n\0", "line 3: the file begins as UTF-16"),
+        (b"\xff\xfea\0\n\0b", "line 2: it is not valid UTF-16LE"),
+        (b"\xff\xfea\0\n\0\n\0\0\xd8b\0\n\0", "line 3: it is not valid UTF-16LE"),
+        (b"gr\xc3\xbcn\nf\xfcr", "line 2: it is not valid UTF-8: save the file as UTF-8"),
+        (b"a\nb = \0", "line 2: it has a NUL"),
     ] {
         let said = decode(bytes).unwrap_err().to_string();
         assert!(said.contains(says), "{said}");
@@ -75,8 +97,9 @@ fn a_line_is_given_before_the_next_has_arrived() {
             Err(ErrorKind::WouldBlock.into())
         }
     }
-    for sent in ["get a\n", "get a\r"] {
-        assert_eq!(Lines::new(sent.as_bytes().chain(Silent), None).next_line(false).unwrap().unwrap(), b"get a");
+    for sent in ["get a\n", "get a\r\n"] {
+        let mut lines = Lines::open(sent.as_bytes().chain(Silent), None).unwrap();
+        assert_eq!(lines.next_line(false).unwrap().unwrap(), b"get a");
     }
 }
 
@@ -103,7 +126,7 @@ proptest! {
         piece in 1..9usize,
     ) {
         let plain: String = lines.iter().flat_map(|line| [line, end]).collect();
-        let marked = format!("{MARK}{plain}");
+        let marked = format!("\u{feff}{plain}");
         let expected: Vec<&[u8]> = lines.iter().map(String::as_bytes).collect();
         for file in [utf16(&marked, u16::to_le_bytes), utf16(&marked, u16::to_be_bytes), marked.into(), plain.into()] {
             prop_assert_eq!(&lines_of(Pieces(&file, piece), None).unwrap(), &expected);
@@ -115,7 +138,7 @@ proptest! {
         bytes in prop::collection::vec(prop::sample::select(&b"\0\r\n\ta\xff\xfe\xd8\xdc\xef\xbb\xbf"[..]), 0..12),
     ) {
         match decode(&bytes) {
-            Ok((text, _)) => prop_assert!(!text.contains('\r')),
+            Ok(text) => prop_assert!(!text.contains(['\r', '\0', char::REPLACEMENT_CHARACTER])),
             Err(error) => prop_assert!(error.to_string().starts_with("line ")),
         }
     }

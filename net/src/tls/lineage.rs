@@ -14,7 +14,7 @@ const DOMAIN: &str = ".ringraft.internal";
 /// The additional names in the certificate of a node whose cluster is the successor of the cluster `former`.
 #[must_use]
 pub fn successor_names(cluster: [u8; 16], former: [u8; 16]) -> [String; 2] {
-    [format!("{FORMER}{}.{}", crate::hex(&former), name(cluster, None)), name(former, None)]
+    [format!("{FORMER}{}.{}", hex::encode(former), name(cluster, None)), name(former, None)]
 }
 
 /// The former cluster and its successor, if this name encodes them.

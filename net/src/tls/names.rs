@@ -11,7 +11,7 @@ use webpki::EndEntityCert;
 /// The certificate name of a node, or with `None` the name shared by all nodes of the cluster.
 #[must_use]
 pub fn name(cluster: [u8; 16], node: Option<u64>) -> String {
-    let cluster = crate::hex(&cluster);
+    let cluster = hex::encode(cluster);
     match node {
         Some(node) => format!("node-{node}.{cluster}.ringraft.internal"),
         None => format!("{cluster}.ringraft.internal"),

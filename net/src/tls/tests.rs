@@ -261,24 +261,29 @@ fn a_certificate_serves_the_usages_that_it_has_and_names_the_others() {
     assert!(read(CodeSigning).unwrap_err().to_string().contains("neither clientAuth nor serverAuth"));
 }
 
+fn utf16(text: &str) -> Vec<u8> {
+    format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
 #[test]
 fn both_authorities_count_however_their_files_were_saved_and_joined() {
     let (old, new) = (Authority::new("saved-old"), Authority::new("saved-new"));
     let files = [&old, &new].map(|authority| authority.files("node-1", vec![name(CLUSTER, None)]));
-    let ways: [fn(String) -> Vec<u8>; 7] = [
-        |pem| pem.into(),
-        |pem| format!("\u{feff}{}", pem.replace('\n', "\r\n")).into(),
-        |pem| format!("\u{feff}{pem}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        |pem| pem.replace('\n', "\r").into(),
+    let ways: [fn(String) -> String; 5] = [
+        |pem| pem,
+        |pem| format!("\u{feff}{}", pem.replace('\n', "\r\n")),
+        |pem| pem.replace('\n', "\r"),
         |pem| pem.trim_end().into(),
-        |pem| format!("{pem}\x1a").into(),
-        |pem| format!("  {}", pem.replace(' ', "\u{a0}").replace('\n', " \n\t")).into(),
+        |pem| format!("  {}", pem.replace('\n', " \n\t")),
     ];
     let authorities = old.dir.join("both.pem");
     for (first, second) in ways.iter().flat_map(|first| ways.iter().map(move |second| (first, second))) {
-        fs::write(&authorities, [first(old.issuer.pem()), second(new.issuer.pem())].concat()).unwrap();
-        for files in &files {
-            Keys::read(CLUSTER, &Files { authorities: authorities.clone(), ..files.clone() }).unwrap();
+        let both = first(old.issuer.pem()) + &second(new.issuer.pem());
+        for content in [utf16(&both), both.into()] {
+            fs::write(&authorities, content).unwrap();
+            for files in &files {
+                Keys::read(CLUSTER, &Files { authorities: authorities.clone(), ..files.clone() }).unwrap();
+            }
         }
     }
     let commented: String = new.issuer.pem().lines().map(|line| format!("# {line}\n")).collect();
@@ -297,7 +302,10 @@ fn a_file_of_another_kind_is_named_as_such() {
         |label: &str, head: &str| format!("-----BEGIN {label}-----\n{head}AAAA\n-----END {label}-----\n").into();
     let without_third_line = |pem: &str| pem.replacen(&format!("{}\n", pem.lines().nth(2).unwrap()), "", 1).into();
     let other = KeyPair::generate().unwrap();
-    let cases: [(&PathBuf, Vec<u8>, &str); 16] = [
+    let cases: [(&PathBuf, Vec<u8>, &str); 19] = [
+        (&files.authorities, [utf16(own), between.into()].concat(), "it begins as UTF-16 and goes on as UTF-8"),
+        (&files.authorities, [own.into(), utf16(between)].concat(), "it has a NUL"),
+        (&files.authorities, [b"f\xfcr\n", own.as_bytes()].concat(), "line 1: it is not valid UTF-8"),
         (&files.certificate, format!("{between}{own}").into(), "wrong order: the leaf certificate is number 2"),
         (&files.certificate, authority.issuer.der().to_vec(), "it is DER, not PEM; convert it with `openssl x509"),
         (&files.certificate, b"\x30\x82\x04\x00\x02\x01\x03".to_vec(), "it is PKCS #12"),
@@ -333,6 +341,7 @@ fn a_certificate_that_cannot_be_read_is_left_out_with_a_warning() {
         (pem.replace("CERTIFICATE", "TRUSTED CERTIFICATE"), "`BEGIN TRUSTED CERTIFICATE`"),
         (pem.replace('\n', " ") + "\n", "has lost its line breaks"),
         (format!("{}\n", &pem[..100]), "incomplete"),
+        (pem.replace(' ', "\u{a0}"), "is damaged"),
     ];
     for path in [&files.authorities, &files.certificate] {
         let good = fs::read_to_string(path).unwrap();

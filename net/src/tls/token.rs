@@ -16,7 +16,6 @@ use aws_lc_rs::{digest, rand};
 use super::names::Proven;
 use crate::{
     frame::{self, FrameKind},
-    hex,
     limits::Limits,
 };
 
@@ -58,7 +57,7 @@ impl Token {
     pub fn create(ends: u64) -> io::Result<Self> {
         let mut random = [0; RANDOM_BYTES];
         rand::fill(&mut random).map_err(|_| io::Error::other("the system has no random bytes"))?;
-        Ok(Self { text: format!("{BEGIN}{ends}-{}", hex(&random)), ends })
+        Ok(Self { text: format!("{BEGIN}{ends}-{}", hex::encode(random)), ends })
     }
 
     /// Parses a token.
@@ -88,7 +87,7 @@ impl Token {
     /// The hash that the cluster stores: 64 hexadecimal digits.
     #[must_use]
     pub fn hash(&self) -> String {
-        hex(digest::digest(&digest::SHA256, self.text.as_bytes()).as_ref())
+        hex::encode(digest::digest(&digest::SHA256, self.text.as_bytes()))
     }
 
     /// The identity of the token's holder.

@@ -10,8 +10,6 @@ use crate::frame::{self, FrameKind};
 
 /// The correlation of a `Report` frame that holds a `Bulletin`.
 pub(super) const BULLETIN: u32 = 10;
-/// The protocol version that has [`Bulletin`].
-pub const BULLETIN_SINCE: u16 = 9;
 
 /// Shard 0 sends this with each report, and before it refuses a peer that has another number of shards.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,11 +1,12 @@
 //! What an operator's request means.
 //!
-//! `AdminRequest` and `Hello` are frozen, so newer commands travel as values that had no meaning before. Only this file
-//! knows those values.
+//! The archives of `AdminRequest` and `Hello` have no field for some commands, which travel as values without another
+//! meaning. Only this file knows those values.
 
 use std::net::IpAddr;
 
 use super::admin::{AdminReply, AdminRequest};
+use crate::address::split;
 
 /// The `config_digest` in the `Hello` of a client that can adapt when the number of shards changes. Older clients send
 /// 0.
@@ -109,11 +110,6 @@ pub fn wildcard_problem(addresses: &[String]) -> Option<String> {
     let ip = |address| split(address)?.0.trim_matches(['[', ']']).parse::<IpAddr>().ok();
     let address = addresses.iter().find(|address| ip(address).is_some_and(|ip| ip.to_canonical().is_unspecified()))?;
     Some(format!("other nodes cannot connect to {address}: give the address of the machine that they reach"))
-}
-
-fn split(address: &str) -> Option<(&str, u16)> {
-    let (host, port) = address.rsplit_once(':').filter(|(host, _)| !host.is_empty())?;
-    Some((host, port.parse().ok().filter(|port| *port > 0)?))
 }
 
 #[cfg(test)]

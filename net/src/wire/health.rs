@@ -1,7 +1,6 @@
 //! What a shard reports to the same shard of the other nodes about its clock, its memory, its disk and its replicas.
 //!
-//! Both messages are heads of `Report` frames. They are soft state: losing one makes no log wrong. Peers of an older
-//! version get a [`Condition`](super::Condition) instead.
+//! Both messages are heads of `Report` frames. They are soft state: losing one makes no log wrong.
 
 use rkyv::{Archive, Deserialize, Serialize};
 

@@ -14,9 +14,6 @@ use crate::frame::{self, FrameKind};
 /// The correlation of a `Report` frame that holds a `LinkTest`.
 pub(super) const LINK_TEST: u32 = 15;
 
-/// The protocol version that introduced [`LinkTest`].
-pub const LINK_TEST_SINCE: u16 = 11;
-
 /// The most padding in one message.
 pub const PADDING_BYTES_MAX: u32 = 256 << 10;
 

@@ -17,7 +17,6 @@
 //! | `SnapshotAnswer` | archive, 28 bytes | | [`view_snapshot_answer`] | [`SnapshotAnswer::append_frame`] |
 //! | `Report` | archive | | [`view_report`] | [`Report::append_frame`] |
 //! | `Report` of a repair | archive | | [`view_repair_question`], [`view_repair_answer`] | [`RepairQuestion::append_frame`], [`RepairAnswer::append_frame`] |
-//! | `Report` with correlation 1 | archive, 73 bytes | | [`view_condition`] | [`Condition::append_frame`] |
 //! | `Report` with correlation 4 or 5 | archive, 20 or 23 bytes | | `standing.rs` | `standing.rs` |
 //! | `TransferWish` | archive, 12 bytes | | [`view_transfer_wish`] | [`TransferWish::append_frame`] |
 //! | `Heartbeats` | archive | | [`view_heartbeats`] | [`HeartbeatsRef::append_frame`] |
@@ -33,7 +32,6 @@ mod archive;
 pub(crate) mod bulletin;
 mod checks;
 pub(crate) mod command;
-mod condition;
 pub(crate) mod health;
 mod heartbeat;
 pub mod items;
@@ -60,7 +58,6 @@ pub use archive::WireError;
 pub use checks::{
     RequestClass, RequestError, group_of_operations, group_of_request, validate_operations, validate_request,
 };
-pub use condition::{CONDITION, Condition, view_condition};
 pub use heartbeat::{
     ArchivedHeartbeatAnswers, ArchivedHeartbeats, HEARTBEAT_ANSWER_BYTES, HEARTBEAT_BYTES, HEARTBEATS_MAX, Heartbeat,
     HeartbeatAnswer, HeartbeatAnswers, HeartbeatAnswersRef, Heartbeats, HeartbeatsRef, view_heartbeat_answers,
@@ -94,4 +91,21 @@ pub use session::{
 };
 pub use watch::{
     WatchEnd, WatchEvent, WatchEventRef, WatchRequest, append_unwatch, view_watch_event, view_watch_request,
+};
+
+// The client exports this module. What follows is only for the nodes and the tools, and no part of its interface.
+#[doc(hidden)]
+pub use self::{
+    admin::{admin_timeout_ms, append_admin_request},
+    bulletin::Bulletin,
+    command::{AdminCommand, FOLLOWS_SHARDS, drain_reply, shard_addresses, wildcard_problem},
+    health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes},
+    link_test::{LinkTest, LinkTestStep, PADDING_BYTES_MAX},
+    oldest::OldestProtocol,
+    pins::Pins,
+    placement::append_placement,
+    standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, Standing},
+    stranded::Stranded,
+    tagged::{Tagged, append_no_leases, append_writing},
+    zone::{ZONE_BYTES_MAX, append_zone, is_zone, zone_doubts},
 };

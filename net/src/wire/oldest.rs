@@ -9,9 +9,6 @@ use crate::frame::{self, FrameKind};
 /// The correlation of a `Report` frame that holds `OldestProtocol`.
 pub(super) const OLDEST_PROTOCOL: u32 = 14;
 
-/// The protocol version that introduced [`OldestProtocol`].
-pub const OLDEST_PROTOCOL_SINCE: u16 = 11;
-
 /// Bounds of the oldest version. Of two such values, the one with the higher `epoch`, and then `generation`, counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OldestProtocol {

@@ -8,9 +8,6 @@ use crate::frame::{self, FrameKind};
 /// The correlation of a `Report` frame that holds `Pins`.
 pub(super) const PINS: u32 = 9;
 
-/// The protocol version that has [`Pins`].
-pub const PINS_SINCE: u16 = 9;
-
 /// A node and the groups that are pinned to it. A leader sends this to its chosen successor before it transfers
 /// leadership. Shard 0 also sends its own node's pins with each report.
 #[derive(Clone, Debug, PartialEq, Eq)]

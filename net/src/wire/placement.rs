@@ -8,9 +8,6 @@ use crate::frame::{self, FrameKind};
 /// The correlation of a `Report` frame that holds a placement.
 pub(super) const PLACEMENT: u32 = 16;
 
-/// The protocol version that introduced the message. Older nodes place by the ring.
-pub const PLACEMENT_SINCE: u16 = 11;
-
 /// Appends the frame, and returns its length.
 pub fn append_placement(out: &mut Vec<u8>, is_even: bool) -> usize {
     let mut frame = frame::begin(out, FrameKind::Report, PLACEMENT);

@@ -14,8 +14,8 @@ use rkyv::{Archive, Deserialize, Serialize};
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
 pub const PROTOCOL_VERSION: u16 = 11;
 
-/// The oldest version that is spoken with other nodes, so that rolling upgrades work.
-pub const PROTOCOL_VERSION_BEFORE: u16 = 7;
+/// The oldest version that is spoken with other nodes: that of the newest release, so that rolling upgrades work.
+pub const PROTOCOL_VERSION_BEFORE: u16 = 11;
 
 /// The version that clients offer: the oldest that nodes accept. It does not limit what a client sends.
 pub const CLIENT_PROTOCOL_VERSION: u16 = 3;

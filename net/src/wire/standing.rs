@@ -12,10 +12,6 @@ pub(super) const STANDING: u32 = 4;
 /// The correlation of a `Report` frame that holds a `LogTimeReading`.
 pub(super) const LOG_TIME: u32 = 5;
 
-/// The peer protocol version that introduced both messages, health reports, windows of snapshot chunks, and a log whose
-/// time is behind the clocks.
-pub const STANDING_SINCE: u16 = 8;
-
 /// The bytes of snapshot chunks that a receiver of this version keeps while it writes an earlier one.
 pub const SNAPSHOT_WINDOW_BYTES: u64 = 4 << 20;
 

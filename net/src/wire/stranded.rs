@@ -8,9 +8,6 @@ use crate::frame::{self, FrameKind};
 /// The correlation of a `Report` frame that holds `Stranded`.
 pub(super) const STRANDED: u32 = 13;
 
-/// The protocol version that introduced [`Stranded`].
-pub const STRANDED_SINCE: u16 = 10;
-
 /// A replica needs a leader that it can reach. It sends this to its peers, which pass it on to their leader if that
 /// leader is not in `reached`.
 #[derive(Clone, Debug, PartialEq, Eq)]

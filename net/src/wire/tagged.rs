@@ -1,12 +1,10 @@
 //! The messages that travel in `Report` frames, whose correlation says which one it is.
 //!
-//! `FrameKind` is frozen, so every new message is one of these.
-//! Invariants: a tag keeps its meaning and its archive for ever. A message goes only to a side that speaks the protocol
-//! version which introduced it.
+//! Invariants: a tag keeps its meaning and its archive. One that is given up, as tag 1 is, is never used again. A message
+//! goes only to a side that speaks the protocol version which introduced it.
 
 use super::archive::WireError;
 use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
-use super::condition::{CONDITION, Condition, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
 use super::link_test::{LINK_TEST, LinkTest, view_link_test};
 use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
@@ -28,16 +26,10 @@ const WRITING: u32 = 11;
 /// The tag of `Tagged::NoLeases`.
 const NO_LEASES: u32 = 12;
 
-/// The protocol version that introduced [`Tagged::Writing`].
-pub const WRITING_SINCE: u16 = 9;
-
 /// Appends a `Writing` frame, and returns its length.
 pub fn append_writing(out: &mut Vec<u8>) -> usize {
     frame::begin(out, FrameKind::Report, WRITING).finish()
 }
-
-/// The protocol version that introduced [`Tagged::NoLeases`].
-pub const NO_LEASES_SINCE: u16 = 10;
 
 /// Appends a `NoLeases` frame, and returns its length.
 pub fn append_no_leases(out: &mut Vec<u8>) -> usize {
@@ -49,8 +41,6 @@ pub fn append_no_leases(out: &mut Vec<u8>) -> usize {
 pub enum Tagged {
     /// The status of a node and of the groups that it leads.
     Report(Report),
-    /// The health of a shard of an older version.
-    Condition(Condition),
     /// A shard has discarded its log, and asks what it may have promised before.
     RepairQuestion(RepairQuestion),
     /// A peer's answer to a `RepairQuestion`.
@@ -94,7 +84,6 @@ impl Tagged {
     pub fn read(frame: &Frame<'_>) -> Result<Self, WireError> {
         match frame.correlation {
             REPORT => view_report(frame.head).map(Self::Report),
-            CONDITION => view_condition(frame.head).map(Self::Condition),
             REPAIR_QUESTION => view_repair_question(frame.head).map(Self::RepairQuestion),
             REPAIR_ANSWER => view_repair_answer(frame.head).map(Self::RepairAnswer),
             STANDING => view_standing(frame.head).map(Self::Standing),
@@ -123,10 +112,11 @@ mod tests {
     #[test]
     fn the_tag_decides_how_a_head_is_read() {
         let mut bytes = Vec::new();
-        Condition::UNBOUNDED.append_frame(&mut bytes);
+        let oldest = OldestProtocol { epoch: 1, generation: 2, at_least: 11, at_most: 11 };
+        oldest.append_frame(&mut bytes);
         let frame = frame::parse(&bytes, &Limits::PEER).unwrap().unwrap();
-        assert_eq!(Tagged::read(&frame), Ok(Tagged::Condition(Condition::UNBOUNDED)));
-        for correlation in [REPAIR_QUESTION, WRITING, NO_LEASES, u32::MAX] {
+        assert_eq!(Tagged::read(&frame), Ok(Tagged::OldestProtocol(oldest)));
+        for correlation in [1, REPAIR_QUESTION, WRITING, NO_LEASES, u32::MAX] {
             assert!(Tagged::read(&Frame { correlation, ..frame }).is_err(), "{correlation}");
         }
     }

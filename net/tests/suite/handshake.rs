@@ -78,6 +78,15 @@ fn peers_that_agree() {
 }
 
 #[test]
+fn a_node_of_an_earlier_release_is_refused_with_the_way_to_upgrade() {
+    for protocol in 7..PROTOCOL_VERSION_BEFORE {
+        let (accepted, welcomed) = shake(&Dialer::peer(&identity(1), 2, protocol), &identity(2));
+        assert!(accepted.is_err(), "{protocol}");
+        assert!(welcomed.unwrap_err().to_string().contains("upgrade.md"), "{protocol}");
+    }
+}
+
+#[test]
 fn a_node_of_the_release_before_is_let_in() {
     let (accepted, welcomed) = shake(&Dialer::peer(&identity(1), 2, PROTOCOL_VERSION_BEFORE), &identity(2));
     let Accepted { hello, introduction, .. } = accepted.unwrap();
@@ -246,7 +255,7 @@ fn another_protocol_version() {
     let error = Acceptor::new(&identity(2)).receive(&bytes, topology, &mut answer).unwrap_err();
     let text = error.to_string();
     let versions = format!("versions {CLIENT_PROTOCOL_VERSION} to {PROTOCOL_VERSION},");
-    assert!(text.contains(&versions) && text.contains("77") && text.contains("same release"), "{text}");
+    assert!(text.contains(&versions) && text.contains("77") && text.contains("upgrade.md"), "{text}");
     let refused = frame::parse(&answer, &Limits::HANDSHAKE).unwrap().unwrap();
     assert_eq!(wire::view_refused(refused.head).unwrap().code, RefusalCode::Protocol);
     let reported = Dialer::peer(&identity(1), 2, PROTOCOL_VERSION).receive(&answer).unwrap_err();

@@ -160,18 +160,9 @@
           ansible.builtin.command:
             argv: >-
               {{ ringraft_join + (['--replace', ringraft_replaces | string] if ringraft_replaces is defined else [])
-                 + (['--or-add'] if ringraft_or_add | default(false) and ringraft_can_settle else []) }}
-          register: ringraft_joined
+                 + (['--or-add'] if ringraft_or_add | default(false) else []) }}
           changed_when: true
-          failed_when: ringraft_joined.rc != 0 and (ringraft_can_settle or not ringraft_or_add | default(false))
           when: not ringraft_has_run and not ringraft_is_noted
-
-        # A release before 0.1.4 has no --or-add, and refuses to replace a node that was removed.
-        - name: Join as a further node
-          ansible.builtin.command:
-            argv: "{{ ringraft_join }}"
-          changed_when: true
-          when: ringraft_joined.rc | default(0) != 0
 
         - name: Note
           ansible.builtin.import_tasks: tasks/note.yml

@@ -7,14 +7,13 @@ ringraft_as_service: [setpriv, --reuid, ringraft, --regid, ringraft, --init-grou
 # A node asks the cluster with its own certificate, so no other key comes onto it.
 ringraft_cluster: "{{ ['--endpoints', ringraft_endpoints] + (['--credentials', ringraft_config] if ringraft_secured else []) }}"
 ringraft_wait: "{{ ['ringraft', 'wait', '--healthy', '--timeout-ms', ringraft_wait_ms | default(600000) | string] + ringraft_cluster }}"
-# Moving groups can take hours, so this wait has a timeout only if the operator gives one. A release before 0.1.4 lacks it.
+# Moving groups can take hours, so this wait has a timeout only if the operator gives one.
 ringraft_settle: >-
   {{ ['ringraft', 'wait', '--settled'] + (['--timeout-ms', ringraft_wait_ms | string] if ringraft_wait_ms is defined else [])
-     + ringraft_cluster if ringraft_can_settle else ringraft_wait }}
-ringraft_can_settle: "{{ '--settled' in ringraft_wait_help.stdout | default('') }}"
+     + ringraft_cluster }}
 ringraft_join: >-
   {{ ringraft_as_service + ['ringraft', 'join', '--config', ringraft_config, '--seed', ringraft_seeds | default(ringraft_endpoints)] }}
 # This file on the control machine says that the node was created. It outlives the node's disk.
 ringraft_note: "{{ inventory_dir }}/operator/node-{{ ringraft_id }}.created"
-# Why a node would not start, by the `report` of `config show` or `config check`. 0.1.1 has that only among its warnings.
-ringraft_obstacles: "{{ report.obstacles | default(report.warnings | select('search', 'would not start') | list) }}"
+# Why a node would not start, by the `report` of `config show` or `config check`.
+ringraft_obstacles: "{{ report.obstacles }}"

@@ -242,7 +242,7 @@ fn remove(beginning: &str) {
 }
 
 fn names() -> Vec<String> {
-    let entries = fs::read_dir(namespace::FOLDER).into_iter().flatten().flatten();
+    let entries = fs::read_dir(namespace::DIRECTORY).into_iter().flatten().flatten();
     entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
 }
 

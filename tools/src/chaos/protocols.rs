@@ -5,11 +5,11 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use ringraft_client::Options;
 use ringraft_client::blocking::BlockingClient;
-use ringraft_gateway::internal::kv::kv_service_client::KvServiceClient;
-use ringraft_gateway::internal::kv::{DeleteRequest, GetRequest, PutRequest};
+use ringraft_gateway::grpc::proto::kv::kv_service_client::KvServiceClient;
+use ringraft_gateway::grpc::proto::kv::{DeleteRequest, GetRequest, PutRequest};
 use ringraft_net::redis::reply;
 use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
 use tokio::runtime::{Builder, Runtime};
@@ -19,6 +19,8 @@ use tonic::transport::{Channel, Endpoint};
 use crate::local_cluster::NodeEntry;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// The most header fields of an HTTP response.
+const FIELDS_MAX: usize = 100;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Protocol {
@@ -142,22 +144,38 @@ fn http(stream: &mut BufReader<TcpStream>, key: &str, action: KeyAction<'_>) -> 
     let address = stream.get_ref().peer_addr()?.to_string();
     // A node that is busy may answer before it has read the body, and close the connection.
     let _ = stream.get_mut().write_all(&[head.as_bytes(), body].concat());
-    let (status, mut length) = (line(stream)?, 0);
-    while let Some((name, value)) = line(stream)?.split_once(": ") {
-        length = if name == "content-length" { value.parse()? } else { length };
-    }
-    let mut text = String::new();
-    stream.take(length).read_to_string(&mut text)?;
-    match status.split(' ').nth(1) {
-        Some("200" | "404") => Ok(KeyAnswer::Done),
-        Some("507") => Ok(KeyAnswer::NoSpace(text)),
-        Some("503") if text.contains(DISK_FULL) => Ok(KeyAnswer::NoSpace(text)),
-        Some("429") => {
+
+    let (status, text) = http_response(stream)?;
+    match status {
+        200 | 404 => Ok(KeyAnswer::Done),
+        507 => Ok(KeyAnswer::NoSpace(text)),
+        503 if text.contains(DISK_FULL) => Ok(KeyAnswer::NoSpace(text)),
+        429 => {
             *stream = connect(&address)?;
             Ok(KeyAnswer::Later)
         }
-        _ => bail!("{status}: {text}"),
+        _ => bail!("HTTP status {status}: {text}"),
     }
+}
+
+/// Reads the status and the body of one response.
+fn http_response(stream: &mut impl BufRead) -> Result<(u16, String)> {
+    let mut bytes = Vec::new();
+    while !bytes.ends_with(b"\r\n\r\n") {
+        ensure!(stream.read_until(b'\n', &mut bytes)? > 0, "the node has closed the connection");
+    }
+
+    let mut fields = [httparse::EMPTY_HEADER; FIELDS_MAX];
+    let mut head = httparse::Response::new(&mut fields);
+    head.parse(&bytes)?;
+    let length = match head.headers.iter().find(|field| field.name.eq_ignore_ascii_case("content-length")) {
+        Some(field) => str::from_utf8(field.value)?.parse()?,
+        None => 0,
+    };
+
+    let mut body = String::new();
+    stream.take(length).read_to_string(&mut body)?;
+    Ok((head.code.context("the response has no status")?, body))
 }
 
 async fn call(client: &mut KvServiceClient<Channel>, key: &str, action: KeyAction<'_>) -> Result<KeyAnswer> {
@@ -175,5 +193,18 @@ async fn call(client: &mut KvServiceClient<Channel>, key: &str, action: KeyActio
             (Code::ResourceExhausted, _) => Ok(KeyAnswer::Later),
             _ => bail!("{status}"),
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_http_response_ends_with_its_body() {
+        let mut stream: &[u8] = b"HTTP/1.1 507 Full\r\nContent-Length: 4\r\n\r\nfullHTTP/1.1 204 \r\n\r\nHTTP/1.1 2";
+        assert_eq!(http_response(&mut stream).unwrap(), (507, String::from("full")));
+        assert_eq!(http_response(&mut stream).unwrap(), (204, String::new()));
+        assert!(http_response(&mut stream).is_err());
     }
 }

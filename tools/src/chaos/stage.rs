@@ -14,7 +14,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use ringraft_net::internal::ShardReport;
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::ShardReport;
 use rustix::process::Signal;
 
 use super::cgroup::Cgroup;
@@ -27,12 +28,12 @@ use super::network::{Network, NetworkMember};
 use super::rights::Need;
 use super::setup::{Environment, Setup};
 use crate::local_cluster::{Http, Lifetime, LocalCluster, Shape};
-use crate::status::{self, ClusterStatus};
+use crate::status;
 
 /// The default limit for a wait. It is generous, because nodes, clients and other programs may share two cores.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The time allowed for an election with the default timers on a busy machine.
-pub const ELECTION_PATIENCE: Duration = Duration::from_secs(20);
+pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
 const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// For this long before a power loss, disk requests are delayed by a tenth of it, so that some are in flight.
@@ -175,13 +176,13 @@ impl<'a> ChaosStage<'a> {
 
     /// Fetches the status of these nodes.
     #[must_use]
-    pub fn ask(&self, ids: &[u64]) -> ClusterStatus {
+    pub fn ask(&self, ids: &[u64]) -> ClusterReport {
         status::cluster(&self.shard_addresses(ids))
     }
 
     /// Fetches the reports of those shards of a node that answer.
     pub(super) fn reports(&self, id: u64) -> Vec<ShardReport> {
-        status::cluster_report(&self.shard_addresses(&[id])).shards
+        status::cluster(&self.shard_addresses(&[id])).shards
     }
 
     fn shard_addresses(&self, ids: &[u64]) -> Vec<String> {
@@ -194,7 +195,7 @@ impl<'a> ChaosStage<'a> {
     /// # Errors
     /// When nobody leads in time.
     pub fn leader_and_term(&mut self) -> Result<(u64, u64)> {
-        self.wait("a leader", ELECTION_PATIENCE, |stage| {
+        self.wait("a leader", ELECTION_TIMEOUT, |stage| {
             let running = stage.others(&stage.down());
             Ok(stage.ask(&running).leaders().get(&0).copied())
         })
@@ -213,9 +214,7 @@ impl<'a> ChaosStage<'a> {
     /// # Errors
     /// When none does in time.
     pub fn wait_for_leader_among(&mut self, ids: &[u64]) -> Result<u64> {
-        self.wait("a new leader", ELECTION_PATIENCE, |stage| {
-            Ok(stage.ask(ids).leaders().get(&0).map(|(node, _)| *node))
-        })
+        self.wait("a new leader", ELECTION_TIMEOUT, |stage| Ok(stage.ask(ids).leaders().get(&0).map(|(node, _)| *node)))
     }
 
     /// Waits until all nodes answer and a leader serves.
@@ -224,7 +223,7 @@ impl<'a> ChaosStage<'a> {
     /// When they do not in time, or a node ends.
     pub fn serve(&mut self) -> Result<()> {
         ensure!(!self.environment.stop.load(Ordering::Relaxed), "interrupted");
-        self.cluster.wait_until_serving(PATIENCE).map(|_| ())
+        self.cluster.wait_until_serving(TIMEOUT).map(|_| ())
     }
 
     /// Polls `ask` until it returns a value.
@@ -294,7 +293,7 @@ impl<'a> ChaosStage<'a> {
     pub fn progress(&mut self, writes: u64) -> Result<()> {
         let before = self.load()?.acknowledged();
         let what = format!("{writes} more acknowledged writes");
-        self.wait(&what, PATIENCE, |stage| Ok((stage.load()?.acknowledged() >= before + writes).then_some(())))
+        self.wait(&what, TIMEOUT, |stage| Ok((stage.load()?.acknowledged() >= before + writes).then_some(())))
     }
 
     /// Waits until a write invoked after the last mark is acknowledged. Returns the time from `since` until then.
@@ -302,7 +301,7 @@ impl<'a> ChaosStage<'a> {
     /// # Errors
     /// As [`Self::wait`].
     pub fn first_write(&mut self, since: u64) -> Result<Duration> {
-        let time = self.wait("an acknowledged write", PATIENCE, |stage| Ok(stage.load()?.first_after_mark()))?;
+        let time = self.wait("an acknowledged write", TIMEOUT, |stage| Ok(stage.load()?.first_after_mark()))?;
         Ok(Duration::from_nanos(time.saturating_sub(since)))
     }
 
@@ -369,7 +368,7 @@ impl<'a> ChaosStage<'a> {
         }
         let mut total = Lost::default();
         for (id, _) in nodes {
-            ensure!(self.cluster.wait_gone(*id, PATIENCE), "node {id} does not go away");
+            ensure!(self.cluster.wait_gone(*id, TIMEOUT), "node {id} does not go away");
             self.paused.remove(id);
             let lost = self.disk(*id)?.lost();
             total.sectors += lost.sectors;
@@ -431,7 +430,7 @@ impl<'a> ChaosStage<'a> {
     /// When it keeps running or exits with another code.
     pub fn expect_exit(&mut self, id: u64, code: i32) -> Result<()> {
         self.down.insert(id);
-        let status = self.wait(&format!("node {id} to end"), PATIENCE, |stage| Ok(stage.cluster.exit_status(id)))?;
+        let status = self.wait(&format!("node {id} to end"), TIMEOUT, |stage| Ok(stage.cluster.exit_status(id)))?;
         ensure!(
             status.code() == Some(code),
             "node {id} should have ended with exit code {code}: {status}{}",
@@ -512,7 +511,7 @@ impl<'a> ChaosStage<'a> {
     /// # Errors
     /// No node answers.
     pub fn console(&self) -> Result<Console> {
-        Console::connect(&self.cluster.file().endpoints(), PATIENCE)
+        Console::connect(&self.cluster.file().endpoints(), TIMEOUT)
     }
 
     /// A client with a short timeout, for requests of the scenario that the cluster may refuse.
@@ -570,7 +569,7 @@ impl Drop for ChaosStage<'_> {
     }
 }
 
-fn describe(shard: &status::ShardStatus) -> String {
+fn describe(shard: &ringraft_net::status_report::ShardReport) -> String {
     let groups = shard.groups.iter().map(|group| {
         let serving = if group.serving { "" } else { ", not serving" };
         format!(

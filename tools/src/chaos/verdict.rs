@@ -7,11 +7,12 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::ReplicaReport;
 use ringraft_sim::history::History;
 
 use super::history::{self, Checked, HistoryCounts};
-use super::stage::{ChaosStage, PATIENCE};
-use crate::status::{ClusterStatus, GroupStatus};
+use super::stage::{ChaosStage, TIMEOUT};
 
 /// Writes that must be acknowledged after all faults are healed.
 const WRITES_AFTER: u64 = 100;
@@ -89,7 +90,7 @@ fn first(history: &History) -> u64 {
 fn wait_for_equal_replicas(stage: &mut ChaosStage<'_>) -> Result<()> {
     let ids = stage.ids();
     let groups = stage.cluster.file().groups;
-    stage.wait("equal replicas", PATIENCE, |stage| {
+    stage.wait("equal replicas", TIMEOUT, |stage| {
         let status = stage.ask(&ids);
         (0..groups).try_for_each(|group| differing(&status, group))?;
         Ok((status.unreachable.is_empty() && (0..groups).all(|group| are_equal(&status, group))).then_some(()))
@@ -97,7 +98,7 @@ fn wait_for_equal_replicas(stage: &mut ChaosStage<'_>) -> Result<()> {
 }
 
 /// Replicas at the same applied index must always have the same state.
-fn differing(status: &ClusterStatus, group: u32) -> Result<()> {
+fn differing(status: &ClusterReport, group: u32) -> Result<()> {
     let replicas: Vec<_> = status.replicas(group).collect();
     for (number, (node, replica)) in replicas.iter().enumerate() {
         for (other, twin) in &replicas[..number] {
@@ -113,10 +114,10 @@ fn differing(status: &ClusterStatus, group: u32) -> Result<()> {
     Ok(())
 }
 
-fn are_equal(status: &ClusterStatus, group: u32) -> bool {
+fn are_equal(status: &ClusterReport, group: u32) -> bool {
     let states: Vec<_> =
         status.replicas(group).map(|(_, replica)| (replica.last_applied, replica.last_index)).collect();
-    let members = |replica: &GroupStatus| replica.report().voters.len() + replica.report().learners.len();
+    let members = |replica: &ReplicaReport| replica.voters.len() + replica.learners.len();
     status.replicas(group).map(|(_, replica)| members(replica)).max() == Some(states.len())
         && states.iter().all(|state| *state == states[0] && state.0 == state.1)
 }

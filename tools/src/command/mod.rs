@@ -79,8 +79,9 @@ Examples:
 /// The text of `--version`: the release, and the protocol and format versions that matter for an upgrade.
 static VERSIONS: LazyLock<String> = LazyLock::new(|| {
     let (log, [snapshot, backup]) = (ringraft_wal::batch::VERSION, ringraft_engine::snapshot::VERSIONS);
+    let also: String = (PROTOCOL_VERSION_BEFORE..PROTOCOL_VERSION).map(|older| format!(", also {older}")).collect();
     format!(
-        "{}\nprotocol between nodes: {PROTOCOL_VERSION}, also {PROTOCOL_VERSION_BEFORE} and later; of clients: {CLIENT_PROTOCOL_VERSION}\n\
+        "{}\nprotocol between nodes: {PROTOCOL_VERSION}{also}; of clients: {CLIENT_PROTOCOL_VERSION}\n\
          formats: write-ahead log {log} (also reads {}), snapshot {snapshot}, backup {backup}",
         env!("CARGO_PKG_VERSION"),
         ringraft_wal::batch::UNSALTED_VERSION

@@ -50,7 +50,7 @@ pub(super) fn add_node(cluster: &Path, node: &CertificateSubject<'_>) -> Result<
 }
 
 fn sign(authority: &Authority, node: &CertificateSubject<'_>) -> Result<()> {
-    let hosts = node.addresses.iter().filter_map(|address| address.rsplit_once(':'));
+    let hosts = node.addresses.iter().filter_map(|address| ringraft_net::address::split(address));
     let hosts = hosts.map(|(host, _)| host.trim_matches(['[', ']'])).chain(["localhost"]);
     let mut hosts: Vec<String> = hosts.map(String::from).collect();
     hosts.sort_unstable();

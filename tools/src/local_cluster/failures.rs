@@ -7,10 +7,10 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::exit;
 
 use super::{Lifetime, LocalCluster};
-use crate::status::ClusterStatus;
 
 /// Longest part of a log shown in an error.
 const LOG_TAIL_BYTES: u64 = 2_000;
@@ -46,7 +46,7 @@ impl LocalCluster {
     }
 
     /// The error message for a cluster that does not serve after `timeout`.
-    pub(super) fn why_unserved(&self, status: &ClusterStatus, unserved: &[u32], timeout: Duration) -> String {
+    pub(super) fn why_unserved(&self, status: &ClusterReport, unserved: &[u32], timeout: Duration) -> String {
         let mut lines = vec![format!("the cluster does not serve after {timeout:?}:")];
         let mut silent = Vec::new();
         for node in &self.file().nodes {

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use ringraft_access::Document;
+use ringraft_engine::data_dir::layout;
 use ringraft_engine::exit;
-use ringraft_engine::internal::layout;
 use ringraft_engine::topology::Topology;
 use ringraft_net::text;
 use ringraft_net::wire::AdminRequest;
@@ -76,7 +76,6 @@ impl LocalCluster {
     }
 
     /// Like [`Self::restore`], and passes `version` as `--versions-above`.
-    #[doc(hidden)]
     pub fn restore_above(&mut self, backups: &[PathBuf], version: Option<u64>) -> Result<()> {
         let was_there = self.node_directory(1).exists();
         let arguments = self.arguments(1).into_iter().skip(1).filter(|argument| argument != "--stop-on-stdin-end");

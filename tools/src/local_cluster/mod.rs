@@ -26,15 +26,15 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::config::NodeConfig;
-use ringraft_engine::internal::layout;
+use ringraft_engine::data_dir::layout;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
 pub use self::file::{ClusterFile, NamespaceHost, NodeEntry, Shape};
 pub use crate::ports::Http;
-use crate::status::{self, ClusterStatus};
-use crate::{namespace, process};
+use crate::{namespace, process, status};
 
 /// How long a start waits for the kernel to release a killed node's resources.
 const FREE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -453,7 +453,7 @@ impl LocalCluster {
     ///
     /// # Errors
     /// When a node exits, or at the deadline. The error names the nodes and quotes the end of their logs.
-    pub fn wait_until_serving(&mut self, timeout: Duration) -> Result<ClusterStatus> {
+    pub fn wait_until_serving(&mut self, timeout: Duration) -> Result<ClusterReport> {
         let deadline = Instant::now() + timeout;
         loop {
             for id in self.ids() {

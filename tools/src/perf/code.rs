@@ -13,6 +13,9 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::ops::Range;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::{MMPermissions, MMapPath, MemoryMaps};
+
 use super::symbols::Symbols;
 
 /// The name that `perf` gives to a function without a name.
@@ -153,20 +156,23 @@ struct Mapping {
 }
 
 impl Mapping {
-    /// `START-END PERMISSIONS OFFSET DEVICE INODE PATH`; see proc_pid_maps(5). `None` for data, and for memory of no file.
+    /// Reads a line of `/proc/PID/maps`. `None` for data, and for memory of no file.
     fn parse(line: &str) -> Option<Self> {
-        let fields: Vec<&str> = line.splitn(6, ' ').collect();
-        let [addresses, permissions, offset, _, _, file] = fields[..] else { return None };
-        let file = file.trim_start();
-        if !permissions.contains('x') || !file.starts_with('/') {
+        // The library takes any path that begins like this for shared memory, and panics if no number follows.
+        if line[line.find('/')?..].starts_with("/SYSV") {
             return None;
         }
 
-        let number = |digits| u64::from_str_radix(digits, 16).ok();
-        let (start, end) = addresses.split_once('-')?;
+        let map = MemoryMaps::from_read(line.as_bytes()).ok()?.into_iter().next()?;
+        let MMapPath::Path(file) = &map.pathname else { return None };
+        if !map.perms.contains(MMPermissions::EXECUTE) || !file.is_absolute() {
+            return None;
+        }
+
+        let file = file.to_str()?;
         Some(Self {
-            addresses: number(start)?..number(end)?,
-            offset: number(offset)?,
+            addresses: map.address.0..map.address.1,
+            offset: map.offset,
             path: file.strip_suffix(DELETED).unwrap_or(file).to_owned(),
             is_deleted: file.ends_with(DELETED),
         })
@@ -176,6 +182,8 @@ impl Mapping {
 /// None if this user may not read them.
 fn mappings(pid: u32) -> Vec<Mapping> {
     let maps = fs::read(format!("/proc/{pid}/maps")).unwrap_or_default();
+
+    // Each line is parsed by itself, so that an odd path does not hide the others.
     String::from_utf8_lossy(&maps).lines().filter_map(Mapping::parse).collect()
 }
 
@@ -239,7 +247,11 @@ mod tests {
         let mapping = Mapping::parse("5c000-5d000 r-xp 00001000 fe:00 17        /a b/ringraft (deleted)");
         let path = String::from("/a b/ringraft");
         assert_eq!(mapping, Some(Mapping { addresses: 0x5c000..0x5d000, offset: 0x1000, path, is_deleted: true }));
-        for line in ["5c000-5d000 r--p 00001000 fe:00 17   /ringraft", "5c000-5d000 r-xp 00000000 00:00 0   [vdso]"] {
+        for line in [
+            "5c000-5d000 r--p 00001000 fe:00 17   /ringraft",
+            "5c000-5d000 r-xp 00000000 00:00 0   [vdso]",
+            "5c000-5d000 r-xp 00000000 fe:00 17   /SYSV",
+        ] {
             assert_eq!(Mapping::parse(line), None);
         }
     }

@@ -10,6 +10,9 @@
 use std::fs;
 use std::time::Duration;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
+
 /// The kernel counts user and system time in steps of 10 ms, so a shortfall of fewer samples may be rounding.
 const SHORTFALL_MIN: u64 = 50;
 /// Samples per second of a running thread. Not a round number, to avoid lockstep with periodic work.
@@ -49,13 +52,8 @@ pub(super) fn is_throttled() -> bool {
 
 /// The CPU time of all threads of a process so far.
 pub(super) fn cpu_time(pid: u32) -> Option<Duration> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-
-    // User and system time are the fields 14 and 15 of proc_pid_stat(5). The name, field 2, may have spaces.
-    let mut fields = stat.rsplit(") ").next()?.split(' ').skip(11);
-    let user: u64 = fields.next()?.parse().ok()?;
-    let system: u64 = fields.next()?.parse().ok()?;
-    Some(Duration::from_millis((user + system) * 1_000 / rustix::param::clock_ticks_per_second().max(1)))
+    let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
+    Some(Duration::from_millis((stat.utime + stat.stime) * 1_000 / rustix::param::clock_ticks_per_second().max(1)))
 }
 
 #[cfg(test)]

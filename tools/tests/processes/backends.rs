@@ -71,7 +71,7 @@ impl Machine {
 
     #[track_caller]
     fn runs_on(&self, backend: &str, words: &str) {
-        assert_eq!(status::shard(&self.address).unwrap().rest["io_backend"], backend);
+        assert_eq!(status::shard(&self.address).unwrap().io_backend, backend);
         for said in [self.ask(&["status"]), self.log()] {
             assert!(said.contains(words) && said.contains("fallback") == (backend == "epoll"), "{said}");
         }

@@ -49,7 +49,7 @@ fn serve(mut stream: TcpStream, role: impl Fn() -> &'static str) -> io::Result<(
                 "group": 0, "role": role(), "term": 6, "leader": null, "serving": true, "commit_index": 1,
                 "last_applied": 1, "last_index": 1, "state_hash": "0", "keys": 0, "voters": [1],
             });
-            let status = json!({ "node": 1, "shard": 0, "groups": [group] });
+            let status = json!({ "node": 1, "shard": 0, "groups": [group], "replication_factor": 1 });
             wire::append_status_reply(&mut out, frame.correlation, &status.to_string());
         } else {
             _ = Acceptor::new(&identity).receive(&bytes[..count], || topology.clone(), &mut out);

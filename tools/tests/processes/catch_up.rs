@@ -6,9 +6,10 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_net::slots;
 use ringraft_tools::local_cluster::Shape;
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::status;
 
 use crate::client::Session;
 use crate::harness::{TestCluster, eventually, shape};
@@ -52,11 +53,11 @@ fn catches_up(missed: u64) {
     assert_eq!(last_indexes(&status), last_indexes_of(&status, down), "the follower has what the others have");
 }
 
-fn last_indexes(status: &ClusterStatus) -> u64 {
+fn last_indexes(status: &ClusterReport) -> u64 {
     (0..GROUPS).map(|group| status.replicas(group).map(|(_, replica)| replica.last_index).max().unwrap_or(0)).sum()
 }
 
-fn last_indexes_of(status: &ClusterStatus, node: u64) -> u64 {
+fn last_indexes_of(status: &ClusterReport, node: u64) -> u64 {
     let of_node =
         |group| status.replicas(group).find(|(id, _)| *id == node).map_or(0, |(_, replica)| replica.last_applied);
     (0..GROUPS).map(of_node).sum()

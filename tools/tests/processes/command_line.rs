@@ -236,7 +236,7 @@ fn wrong_usage_is_reported() {
         (&["node", "replace", "3", "--address", "a:1", "--endpoints", "127.0.0.1:1"], 2, "--with"),
         (&["snapshot", "--endpoints", "127.0.0.1:1"], 2, "--group"),
         (&["join", "--data-dir", "/nonexistent", "--address", "a:1"], 2, "--seed"),
-        (&["join", "--data-dir=/none", "--address=a:1", "--seed=127.0.0.1:1", "--timeout=1"], 1, "cannot join"),
+        (&["join", "--data-dir=/none", "--address=a:1", "--seed=127.0.0.1:1", "--wait=1"], 1, "cannot join"),
         (&["bench", "--rate", "0"], 2, "--rate"),
         (&["wal", "verify", "/nonexistent"], 1, "/nonexistent"),
     ];

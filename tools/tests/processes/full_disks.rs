@@ -72,8 +72,8 @@ fn refuses_and_resumes(file_system: &str) {
     println!("{written} values of {VALUE_BYTES} bytes, then: {refusal}");
     assert!(written > 100 && refusal.contains("full"), "{written} values, then {refusal}");
     assert_written(&address, written);
-    let wal = status::shard(&address).expect("its status").rest["wal"].clone();
-    assert_eq!(wal["full"], true, "{wal}");
+    let wal = status::shard(&address).expect("its status").wal;
+    assert!(wal.full, "{wal:?}");
     let (code, said) = ringraft_within(TIMEOUT, &["put", "new", "1", "--addr", &address]);
     assert!(code != Some(0) && said.contains(&format!("(the node at {address})")), "{said}");
     fs::remove_file(&filler).expect("the filler goes");

@@ -1,9 +1,10 @@
 //! Tests gRPC against a live cluster, with a client generated from the same files as the service.
 
-use std::fs;
 use std::future::Future;
 use std::time::{Duration, Instant};
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use ringraft_gateway::grpc::proto::admin::admin_service_client::AdminServiceClient;
 use ringraft_gateway::grpc::proto::admin::{
     AddNodeRequest, GetClusterStatusRequest, GetNodeInfoRequest, JoinRequest, RemoveNodeRequest, ReplicaStatus, Role,
@@ -139,7 +140,12 @@ fn comparisons_and_versions() {
     block_on(async {
         let mut node = kv(&cluster, 1);
         let mut set = async |value: &str, expected| {
-            let request = CompareAndSetRequest { key: "k".into(), value: value.into(), expected: Some(expected) };
+            let request = CompareAndSetRequest {
+                key: "k".into(),
+                value: value.into(),
+                expected: Some(expected),
+                ..Default::default()
+            };
             node.compare_and_set(request).await.map(tonic::Response::into_inner)
         };
         let first = set("1", Expected::ExpectedAbsent(true)).await.expect("an answer");
@@ -237,7 +243,8 @@ async fn hand_over(node: &mut AdminServiceClient<Channel>, group: u32) -> bool {
         let to = status.leader_id % 3 + 1;
         let leader = status.replicas.iter().find(|replica| replica.node == status.leader_id);
         let leads = leader.is_some_and(|leader| leader.role == i32::from(Role::Leader));
-        if leads && let Ok(moved) = node.transfer_leadership(TransferLeadershipRequest { group, to }).await {
+        if leads && let Ok(moved) = node.transfer_leadership(TransferLeadershipRequest { group, to, undo: false }).await
+        {
             let moved = moved.into_inner();
             assert_eq!((moved.group, moved.leader_id), (group, to));
             assert!(moved.term > status.current_term);
@@ -269,9 +276,9 @@ fn operators_ask_any_node() {
             let request = TakeSnapshotRequest { group: 0, node: on };
             assert!(node.take_snapshot(request).await.expect("an answer").into_inner().index > 0);
         }
-        let unknown = TransferLeadershipRequest { group: 9, to: 0 };
+        let unknown = TransferLeadershipRequest { group: 9, to: 0, undo: false };
         assert_eq!(code(node.transfer_leadership(unknown).await), Code::NotFound);
-        let unknown = TransferLeadershipRequest { group: 0, to: 9 };
+        let unknown = TransferLeadershipRequest { group: 0, to: 9, undo: false };
         assert_eq!(code(node.transfer_leadership(unknown).await), Code::NotFound);
         assert_eq!(code(node.take_snapshot(TakeSnapshotRequest { group: 0, node: 9 }).await), Code::NotFound);
         assert_eq!(code(node.remove_node(RemoveNodeRequest { id: 9 }).await), Code::FailedPrecondition);
@@ -315,8 +322,8 @@ fn errors_say_whether_to_try_again() {
         cluster.signal(id, Signal::STOP).expect("a node that runs");
         let pid = cluster.running_pid(id).expect("a node that is there");
         let is_stopped = || {
-            let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-            stat.contains(" (ringraft) T ").then_some(())
+            let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
+            (stat.comm == "ringraft" && stat.state == 'T').then_some(())
         };
         // On a busy machine, threads keep running until the one that handles the signal is scheduled.
         eventually(START_TIMEOUT, is_stopped).expect("a node that is stopped");

@@ -7,8 +7,9 @@ use std::sync::{Condvar, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::local_cluster::{Http, Lifetime, LocalCluster, Shape};
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::status;
 use tempfile::TempDir;
 
 /// Generous: three debug processes and the test share two cores.
@@ -128,7 +129,7 @@ impl TestCluster {
     }
 
     /// Waits until all nodes answer and all groups have leaders that serve.
-    pub(crate) fn serve(&mut self) -> ClusterStatus {
+    pub(crate) fn serve(&mut self) -> ClusterReport {
         match self.cluster.wait_until_serving(START_TIMEOUT) {
             Ok(status) => status,
             Err(error) => panic!("{error:#}"),
@@ -169,7 +170,7 @@ impl TestCluster {
     }
 
     /// Waits until all replicas have applied the same entries, and returns the status. Panics on timeout.
-    pub(crate) fn wait_for_equal_replicas(&mut self, timeout: Duration) -> ClusterStatus {
+    pub(crate) fn wait_for_equal_replicas(&mut self, timeout: Duration) -> ClusterReport {
         let addresses = self.cluster.file().addresses();
         let groups = self.cluster.file().groups;
         let nodes = self.cluster.file().nodes.len();
@@ -184,7 +185,7 @@ impl TestCluster {
     }
 }
 
-fn replicas_are_equal(status: &ClusterStatus, group: u32, nodes: usize) -> bool {
+fn replicas_are_equal(status: &ClusterReport, group: u32, nodes: usize) -> bool {
     let states: Vec<_> =
         status.replicas(group).map(|(_, replica)| (replica.last_applied, &replica.state_hash)).collect();
     let leader_applied_all = status.replicas(group).all(|(_, replica)| replica.last_applied == replica.last_index);

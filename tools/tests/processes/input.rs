@@ -41,7 +41,7 @@ fn batches_and_the_shell_store_what_a_file_means() {
         ("put-batch f", b"only=/bin\t/usr/bin\n", "only=/bin\t/usr/bin\n", &["line 1: both `=` and a tab"]),
         ("shell < f", values, "cfg\t{\"a\": 1, \"b\": \"x  y\"}\nnote\tissue #42 is open\npath\tC:\\Users\\ada\n", &[]),
         ("shell < f", b"\xef\xbb\xbfset alice Berlin\rset bob New York\r", cities, &[]),
-        ("shell < f", b"\r\nset a K\xf6ln\r\n", "a\tKöln\n", &["line 2 is not UTF-8"]),
+        ("put-batch f --encoding windows-1252", b"a=K\xf6ln\r\n", "a\tKöln\n", &[]),
     ];
     for (command, file, stored, warnings) in cases {
         let line =
@@ -49,6 +49,13 @@ fn batches_and_the_shell_store_what_a_file_means() {
         let (code, listed, said) = with_file("f", file, &line);
         assert_eq!((code, listed.as_str(), said.matches("warning").count()), (0, stored, warnings.len()), "{said}");
         assert!(warnings.iter().all(|warning| said.contains(warning)), "{said}");
+    }
+    for (command, file) in
+        [("put-batch f", &b"\r\na=K\xf6ln\r\n"[..]), ("shell < f", b"\r\nset a K\xf6ln\r\nset b 1\r\n")]
+    {
+        let (code, _, said) = with_file("f", file, &format!("$R {command} {at}"));
+        assert!(code == 1 && said.contains("line 2") && said.contains("save the file as UTF-8"), "{command}: {said}");
+        assert_eq!(with_file("f", b"", &format!("$R list {at}")).1, "", "{command} stores nothing");
     }
     for command in ["put-batch /dev/zero", "shell < /dev/zero", "put key - < /dev/zero"] {
         let (code, _, said) = with_file("f", b"", &format!("$R {command} {at}"));
@@ -78,7 +85,7 @@ fn configuration_files_are_valid_as_editors_save_them() {
     for (name, content) in [
         ("node.json", &b"\xef\xbb\xbf{\n  \"id\": 1\n}\n"[..]),
         ("node.yaml", b"id: 1\ntls: off\n"),
-        ("node.toml", b"# f\xfcr den Shop\nid = 1\n"),
+        ("node.toml", b"# f\xc3\xbcr den Shop\r\nid = 1\r\n"),
     ] {
         let (code, printed, said) = with_file(name, content, &format!("$R config check {name}"));
         assert_eq!(
@@ -105,6 +112,13 @@ fn a_node_keeps_a_directory_that_has_the_name_that_yaml_guesses() {
         let row = shown.lines().find(|row| row.contains("data_dir")).expect("a row");
         assert_eq!(row.split_whitespace().nth(1), Some(expected), "{row}");
     }
+}
+
+#[test]
+fn a_cluster_id_in_credentials_has_all_its_digits() {
+    let file = br#"{"cluster_id": "abc", "certificate": "c", "key": "k", "authorities": "a"}"#;
+    let (code, _, said) = with_file("ada.json", file, "$R get key --addr 127.0.0.1:1 --credentials ada.json");
+    assert!(code != 0 && said.contains("expected 32 hexadecimal digits"), "{said}");
 }
 
 #[test]

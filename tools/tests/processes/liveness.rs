@@ -87,7 +87,7 @@ fn a_log_that_uncommitted_entries_keep_full_is_reported_and_is_freed_when_they_a
                 _ => break,
             }
         }
-        first_node().report().wal.full
+        first_node().wal.full
     });
     comes("it hands over", || is_led_by_another(&address, 11));
     does(&["put", &key_of(11), "served", "--timeout-ms=60000", "--endpoints", &address]);
@@ -97,7 +97,7 @@ fn a_log_that_uncommitted_entries_keep_full_is_reported_and_is_freed_when_they_a
     [2, 4].into_iter().for_each(|node| cluster.start_node(node).unwrap());
     comes("group 1 elects a leader without those entries", || is_led_by_another(&cluster.address(2), 1));
     cluster.signal(1, Signal::CONT).unwrap();
-    comes("node 1 frees its log", || first_node().report().wal.segments < 4);
+    comes("node 1 frees its log", || first_node().wal.segments < 4);
     does(&["wait", "--healthy", "--timeout-ms=60000", "--endpoints", &address]);
     for group in 0..12 {
         does(&["put", &key_of(group), "served", "--timeout-ms=60000", "--endpoints", &address]);

@@ -5,7 +5,7 @@ use std::process::{Child, ChildStderr, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use ringraft_bench::conditions::FailCondition;
+use ringraft_bench::FailCondition;
 use ringraft_tools::local_cluster::Shape;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

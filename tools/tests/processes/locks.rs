@@ -1,10 +1,11 @@
 //! Locks and times to live on six groups: through the client library, and with `ringraft lock`.
 
 use std::io::{BufRead, BufReader};
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use ringraft_client::tokio::{Client, Lock};
 use ringraft_client::{ClientError, Options, Ttl, Value};
 use ringraft_tools::local_cluster::Shape;
@@ -269,8 +270,7 @@ fn exit_code(child: &mut Child) -> Option<i32> {
 
 #[track_caller]
 fn ends(pid: &str) {
-    let runs =
-        || std::fs::read_to_string(Path::new("/proc").join(pid).join("stat")).is_ok_and(|stat| !stat.contains(") Z"));
+    let runs = || Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| stat.state != 'Z');
     eventually(START_TIMEOUT, || (!runs()).then_some(())).expect("the process ends");
 }
 

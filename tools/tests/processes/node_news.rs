@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use ringraft_bench::clock::{Clock, MonotonicClock};
-use ringraft_bench::nodes::NodeNews;
+use ringraft_load::clock::{Clock, MonotonicClock};
+use ringraft_load::nodes::NodeNews;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin;
 use ringraft_tools::local_cluster::Shape;
@@ -42,7 +42,7 @@ impl Watch {
         let tls = ringraft_tools::credentials::tls_of(&addresses);
         let record = |news| watch.reported.lock().expect("the lock").push(news);
         thread::scope(|scope| {
-            scope.spawn(|| ringraft_bench::internal::watch(&addresses, &tls, watch.clock, &watch.stop, &record));
+            scope.spawn(|| ringraft_bench::watch(&addresses, &tls, watch.clock, &watch.stop, &record));
             let _stopper = Stopper(&watch.stop);
             act(&watch);
         });
@@ -56,13 +56,7 @@ impl Watch {
     /// The times of the events whose text begins like this.
     fn events(&self, begin: &str) -> Vec<u64> {
         let time = |news| match news {
-            NodeNews::Event { at_ns, text, .. }
-            | NodeNews::OfNode { at_ns, text, .. }
-            | NodeNews::OfLeaders { at_ns, text, .. }
-                if text.starts_with(begin) =>
-            {
-                Some(at_ns)
-            }
+            NodeNews::Event { at_ns, text, .. } if text.starts_with(begin) => Some(at_ns),
             _ => None,
         };
         self.reported().into_iter().filter_map(time).collect()

@@ -12,7 +12,7 @@ use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::limits::Limits;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{self, CLIENT_PROTOCOL_VERSION, Hello, Introduction, Reply, Request, Role, Welcome};
-use ringraft_tools::{admin::PATIENCE, credentials};
+use ringraft_tools::{admin::TIMEOUT, credentials};
 
 /// A frame, copied out of the receive buffer.
 #[derive(Clone, Debug)]
@@ -59,7 +59,7 @@ impl RawConnection {
 
     /// Like `connect`, with other credentials than those of the cluster's directory.
     pub(crate) fn connect_with(address: &str, tls: &Tls) -> Result<Self> {
-        let stream = BlockingStream::connect(address, tls, PATIENCE)?;
+        let stream = BlockingStream::connect(address, tls, TIMEOUT)?;
         Ok(Self { stream, received: ReceiveBuffer::new(), correlation: 0 })
     }
 

@@ -6,7 +6,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -14,6 +14,7 @@ use std::process::{Command, Stdio};
 use ringraft_client::key_behind;
 use ringraft_net::frame::FrameKind;
 use ringraft_net::redis;
+use ringraft_net::status_report::OutlookReport;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{
     self, AdminReply, AdminRequest, Consistency, Operation, OperationResult, Outcome, Reply, Request,
@@ -21,8 +22,8 @@ use ringraft_net::wire::{
 use ringraft_tools::authority::Authority;
 use ringraft_tools::credentials::Credentials;
 use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster};
-use ringraft_tools::{admin, credentials, ports};
-use serde_json::Value;
+use ringraft_tools::{admin, credentials, ports, status};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::backup::{does, fails};
@@ -37,9 +38,13 @@ const THIRD: usize = 2;
 const FOURTH: usize = 3;
 const FIFTH: usize = 4;
 const SIXTH: usize = 5;
+const SEVENTH: usize = 6;
 
 /// No key of a release's data may expire before this Unix time, or its test would begin to fail on that day.
 const YEAR_2100_MS: i64 = 4_102_444_800_000;
+
+/// The nodes that vote in each group.
+type Voters = BTreeMap<u32, BTreeSet<u64>>;
 
 /// The directory of a release's cluster, unpacked and moved to free ports.
 pub(crate) struct Released {
@@ -117,15 +122,51 @@ impl Released {
 
     /// Every log replays to the state that the release had. No node runs for this, because a leader adds entries.
     fn replays_to_the_hashes(&self) {
-        for node in self.cluster.file().nodes.iter().filter(|node| self.reported["given_up"] != node.id) {
+        for node in &self.cluster.file().nodes {
+            if self.reported["given_up"] == node.id || self.reported["behind"] == node.id {
+                continue;
+            }
+
             let report = self.path(&format!("{}.report", node.id));
             does(&["recover", "inspect", &self.path(&format!("node-{}/data", node.id)), "--to", &report]);
             let replicas = json_of(&report)["replicas"].take();
+
             for (group, hash) in self.reported["hashes"].as_object().unwrap() {
-                let replica = &replicas[group.parse::<usize>().unwrap()];
-                assert_eq!(replica["state_hash"], *hash, "group {group} of node {}", node.id);
+                // Without a report of the voters, every node has every group.
+                let voters = self.reported["voters"][group].as_array();
+                if voters.is_some_and(|voters| !voters.contains(&json!(node.id))) {
+                    continue;
+                }
+
+                let group: u32 = group.parse().unwrap();
+                let replica = replicas.as_array().unwrap().iter().find(|replica| replica["group"] == group);
+                let replayed = replica.map(|replica| &replica["state_hash"]);
+                assert_eq!(replayed, Some(hash), "group {group} of node {}", node.id);
             }
         }
+    }
+
+    /// The contents of a JSON file in a node's data directory.
+    fn stored(&self, node: u64, name: &str) -> Value {
+        json_of(self.cluster.data_directory(node).join(name))
+    }
+
+    /// The voters of each group, as the release has reported them.
+    fn reported_voters(&self) -> Voters {
+        serde_json::from_value(self.reported["voters"].clone()).unwrap()
+    }
+
+    /// Waits until every group has a leader that serves, and their voters satisfy `holds`.
+    fn has_voters(&self, holds: impl Fn(&Voters) -> bool) {
+        let file = self.cluster.file();
+        let voters = || -> Voters {
+            let replicas = status::cluster(&file.addresses()).shards.into_iter().flat_map(|shard| shard.groups);
+            let leaders = replicas.filter(|replica| replica.role == "leader" && replica.serving);
+            leaders.map(|leader| (leader.group, BTreeSet::from_iter(leader.voters))).collect()
+        };
+
+        let is_reached = |voters: &Voters| voters.len() == file.groups as usize && holds(voters);
+        assert!(eventually(4 * START_TIMEOUT, || Some(voters()).filter(is_reached)).is_some(), "{:?}", voters());
     }
 
     /// Compares every key, value and version of the cluster in `directory`, and tries the permissions of its users.
@@ -341,8 +382,93 @@ fn a_killed_cluster_of_the_sixth_release_opens_whole() {
 }
 
 #[test]
+fn a_stopped_cluster_of_the_seventh_release_opens_whole() {
+    let mut released = Released::unpack(SEVENTH, "stopped");
+    assert_eq!(released.stored(2, "protocol.json")["at_least"], 11);
+    released.opens_whole();
+}
+
+#[test]
+fn a_killed_cluster_of_the_seventh_release_opens_whole() {
+    Released::unpack(SEVENTH, "killed").opens_whole();
+}
+
+#[test]
+fn groups_that_were_spread_evenly_stay_where_they_are() {
+    let mut released = Released::unpack(SEVENTH, "even");
+    released.opens_whole();
+
+    released.start();
+    released.has_voters(|voters| *voters == released.reported_voters());
+
+    // Only the leader of group 0 plans moves, so only its outlook shows that none will follow. A group counts as moving
+    // until its leader has reported, so the first plans prove nothing.
+    let is_informed = |outlook: &OutlookReport| outlook.placement.is_some() && outlook.groups_moving == 0;
+    let outlook = || {
+        let shards = status::cluster(&released.cluster.file().addresses()).shards;
+        shards.into_iter().find_map(|shard| shard.outlook.filter(is_informed))
+    };
+    let outlook = eventually(START_TIMEOUT, outlook).expect("a plan from the reports of all groups");
+    assert_eq!(outlook.placement.as_deref(), Some("even"));
+    assert_eq!((outlook.groups_waiting, outlook.groups_held_back), (0, 0));
+    released.has_voters(|voters| *voters == released.reported_voters());
+}
+
+#[test]
+fn a_raised_replication_factor_stays_and_survives_the_loss_of_two_nodes() {
+    let mut released = Released::unpack(SEVENTH, "raised");
+    assert_eq!(released.stored(1, "topology.json")["replication_factor"], 5);
+    released.opens_whole();
+
+    for node in 3..=5 {
+        released.cluster.start_node(node).unwrap();
+    }
+    released.has_voters(|voters| voters.values().all(|nodes| nodes.len() == 5));
+    released.shows(3, |status| status["replication_factor"] == 5);
+    released.has_the_keys_and_users(released.dir.path());
+}
+
+#[test]
+fn a_lowering_of_the_replication_factor_that_is_halfway_is_finished() {
+    let mut released = Released::unpack(SEVENTH, "lowered");
+    assert_eq!(released.stored(1, "topology.json")["format"], 3);
+    released.replays_to_the_hashes();
+
+    // The groups have waited for the node that was down. Group 0 keeps its five voters with any factor.
+    released.start();
+    released.has_voters(|voters| voters.range(1..).all(|(_, nodes)| nodes.len() == 3));
+    released.has_the_keys_and_users(released.dir.path());
+    released.gives_the_replies(released.cluster.file(), |_| true);
+
+    let is_rewritten = || (released.stored(1, "topology.json")["format"] == 1).then_some(());
+    eventually(START_TIMEOUT, is_rewritten).expect("the topology has the lowest format that holds it");
+}
+
+#[test]
+fn a_cluster_whose_upgrade_was_not_complete_opens_whole_and_takes_up_the_later_rules() {
+    let mut released = Released::unpack(SEVENTH, "unsure");
+    assert_eq!([1, 2].map(|node| released.stored(node, "protocol.json")["at_least"].take()), [7, 7]);
+    assert!(!released.cluster.data_directory(3).join("protocol.json").exists());
+    assert_eq!(released.reported_value("{a}before"), Some("1"), "the transaction was cut short");
+    released.opens_whole();
+
+    // The same transaction again: it increments the counter before it reaches a limit, and must now leave no trace.
+    released.start();
+    let mut ask = client(released.cluster.file(), None);
+    let text = redis::reply::command(&[b"INCRBY", b"{a}before", b"0"]);
+    let read_counter = frame_of(Operation::Command { group: None, text });
+    let is_refused_whole = || {
+        let before = integer(&ask(&read_counter));
+        let reply = ask(&bytes(&released.reported, "overflow"));
+        assert!(done(&reply).is_ok(), "{reply:?}");
+        (integer(&ask(&read_counter)) == before).then_some(())
+    };
+    eventually(START_TIMEOUT, is_refused_whole).expect("the leader follows the later rules");
+}
+
+#[test]
 fn a_log_with_moved_entries_opens_whole() {
-    for release in [FIFTH, SIXTH] {
+    for release in [FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "moved");
         assert!(!released.reported["moved"].as_array().unwrap().is_empty());
         released.opens_whole();
@@ -371,7 +497,7 @@ fn a_log_with_both_rules_of_commands_replays_each_term_by_its_own() {
 
 #[test]
 fn a_new_waiter_queues_behind_those_of_the_release() {
-    for release in [FIFTH, SIXTH] {
+    for release in [FIFTH, SIXTH, SEVENTH] {
         queues_a_new_waiter(Released::unpack(release, "queued"));
     }
 }
@@ -399,7 +525,7 @@ fn queues_a_new_waiter(mut released: Released) {
 
 #[test]
 fn zones_a_drain_and_a_held_lock_stay() {
-    for release in [FOURTH, FIFTH, SIXTH] {
+    for release in [FOURTH, FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "operated");
         released.cluster.start_node(3).unwrap(); // alone, so that its zone can only come from its files
         released.shows(2, |status| status["zone"] == "rack-3" && status["drained"] == true);
@@ -417,7 +543,7 @@ fn zones_a_drain_and_a_held_lock_stay() {
 
 #[test]
 fn a_prepared_directory_gets_another_node() {
-    for release in [FOURTH, FIFTH, SIXTH] {
+    for release in [FOURTH, FIFTH, SIXTH, SEVENTH] {
         let released = Released::unpack(release, "operated");
         let cluster_id = json_of(released.path("prepared/operator/plan.json"))["cluster_id"].take();
         let authority =
@@ -434,7 +560,7 @@ fn a_prepared_directory_gets_another_node() {
 
 #[test]
 fn a_change_of_shards_that_is_halfway_is_finished() {
-    for release in [FOURTH, FIFTH, SIXTH] {
+    for release in [FOURTH, FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "halfway");
         let has_two = [2, 3, 4].map(|node| released.cluster.data_directory(node).join("wal/shard-1").exists());
         assert_eq!(has_two, [false, true, true]);
@@ -450,21 +576,21 @@ fn a_change_of_shards_that_is_halfway_is_finished() {
 
 #[test]
 fn the_backup_of_each_release_is_restored_whole() {
-    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH] {
         Released::unpack(release, "stopped").restores("backup");
     }
 }
 
 #[test]
 fn the_recovery_that_each_release_has_planned_is_finished() {
-    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH] {
+    for release in [SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH] {
         finishes_the_recovery(&Released::unpack(release, "killed"));
     }
 }
 
 #[test]
 fn a_cluster_whose_clocks_were_corrected_opens_whole() {
-    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "corrected");
         released.opens_whole();
         released.start();
@@ -474,7 +600,7 @@ fn a_cluster_whose_clocks_were_corrected_opens_whole() {
 
 #[test]
 fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
-    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "repaired");
         released.replays_to_the_hashes();
         released.start();
@@ -486,7 +612,7 @@ fn a_repaired_cluster_opens_whole_and_finishes_the_next_repair() {
 
 #[test]
 fn a_full_cluster_opens_whole_and_takes_writes_after_deletes() {
-    for release in [THIRD, FOURTH, FIFTH, SIXTH] {
+    for release in [THIRD, FOURTH, FIFTH, SIXTH, SEVENTH] {
         let mut released = Released::unpack(release, "full");
         released.replays_to_the_hashes();
         released.start();

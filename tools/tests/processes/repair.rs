@@ -130,7 +130,8 @@ fn a_dead_node_is_removed_while_a_repair_waits_for_it() {
     [4, 5].into_iter().for_each(|node| stop(&mut cluster, node));
     erase(&cluster.data_directory(4));
     cluster.start_node(4).unwrap();
-    let calls = || ringraft_tools::status::cluster(&[cluster.address(4)]).nodes_with("needs_operator").pop_first();
+    let calls =
+        || ringraft_tools::status::cluster(&[cluster.address(4)]).nodes_where(|shard| shard.needs_operator).pop_first();
     assert_eq!(eventually(START_TIMEOUT, calls), Some(4));
     let (code, said) = run(&cluster, &[1], &["status"]);
     assert!(code == Some(1) && said.contains("remove it if it is lost"), "{said}");

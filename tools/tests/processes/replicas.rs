@@ -28,7 +28,7 @@ fn says(cluster: &TestCluster, code: i32, words: &[&str]) -> String {
 
 /// The number of voters of each group but group 0, as its leader reports them.
 fn voters(cluster: &TestCluster) -> Vec<usize> {
-    let status = ringraft_tools::status::cluster_report(&cluster.file().addresses());
+    let status = ringraft_tools::status::cluster(&cluster.file().addresses());
     let replicas = status.shards.iter().flat_map(|shard| &shard.groups);
     replicas
         .filter(|replica| replica.role == "leader" && replica.group > 0)
@@ -39,7 +39,7 @@ fn voters(cluster: &TestCluster) -> Vec<usize> {
 /// Waits until no running node takes any of these for alive.
 fn await_known_as_down(cluster: &TestCluster, nodes: &[u64]) {
     let is_known = || {
-        let status = ringraft_tools::status::cluster_report(&cluster.file().addresses());
+        let status = ringraft_tools::status::cluster(&cluster.file().addresses());
         let mut peers = status.shards.iter().flat_map(|shard| &shard.nodes);
         let have_all_answered = status.shards.len() + nodes.len() == cluster.file().nodes.len();
         (have_all_answered && !peers.any(|peer| peer.alive && nodes.contains(&peer.node))).then_some(())

@@ -41,7 +41,7 @@ fn says(cluster: &TestCluster, code: i32, words: &[&str], part: &str) {
 fn start(cluster: &mut TestCluster, node: u64) -> usize {
     cluster.start_node(node).unwrap();
     let first = eventually(START_TIMEOUT, || status::shard(&cluster.address(node)).ok());
-    first.unwrap_or_else(|| panic!("{}", cluster.log_tail(node))).rest["shard_addresses"].as_array().unwrap().len()
+    first.unwrap_or_else(|| panic!("{}", cluster.log_tail(node))).shard_addresses.len()
 }
 
 fn restart(cluster: &mut TestCluster, node: u64) -> usize {

@@ -7,8 +7,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
 
-use ringraft_gateway::internal::kv::GetRequest;
-use ringraft_gateway::internal::kv::kv_service_client::KvServiceClient;
+use ringraft_gateway::grpc::proto::kv::GetRequest;
+use ringraft_gateway::grpc::proto::kv::kv_service_client::KvServiceClient;
 use ringraft_net::redis::reply;
 use ringraft_tools::local_cluster::Shape;
 use ringraft_tools::ports;

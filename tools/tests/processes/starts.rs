@@ -46,7 +46,7 @@ fn a_shard_knows_its_volume_before_it_serves() {
     for start in ["a new log", "a restart"] {
         cluster.start().expect("it begins");
         let first = eventually(START_TIMEOUT, || status::shard(&addresses[0]).ok()).expect("it replies");
-        assert!(first.report().room.and_then(|room| room.disk_room_bytes).is_some(), "{start}");
+        assert!(first.room.disk_room_bytes.is_some(), "{start}");
         cluster.kill(1).expect("it is killed");
     }
 }

@@ -61,7 +61,7 @@ fn five_nodes_with_three_replicas_survive_one_failure_and_say_so() {
     assert!(started.contains(advice) && started.lines().last().unwrap().starts_with("serving: "), "{started}");
 
     // Take two voters from one group, one after the other.
-    let voters = cluster.serve().replicas(1).next().unwrap().1.report().voters;
+    let voters = cluster.serve().replicas(1).next().unwrap().1.voters.clone();
     cluster.kill(voters[0]).unwrap();
     await_verdict(&cluster, &format!("node {} is down; no further node may fail", voters[0]));
     await_metric(&cluster, voters[2], "ringraft_failures_survived 0");
@@ -80,7 +80,7 @@ fn a_cluster_has_settled_only_when_a_new_node_has_all_its_groups() {
     let (code, said, progress) = run(&cluster, &["wait", "--settled"]);
     assert!(code == Some(0) && said.starts_with("settled: "), "{said}{progress}");
 
-    let report = status::cluster_report(&cluster.file().addresses());
+    let report = status::cluster(&cluster.file().addresses());
     let outlook = report.outlook().unwrap();
     assert_eq!((outlook.epoch, outlook.groups_moving, outlook.groups_waiting), (report.epoch(), 0, 0));
     let replicas: Vec<usize> = report.shards.iter().map(|shard| shard.groups.len()).collect();

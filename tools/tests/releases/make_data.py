@@ -18,6 +18,10 @@ what the release itself said about its data.
     limited.tar.gz     it has large collections, and its log has Redis transactions that a limit cut short
     whole.tar.gz       its snapshots and its log have transactions that a limit refused whole, and scripts on large collections
     mixed.tar.gz       its log has commands by the rules of peer protocol 9, from while a node was down, and then by the later ones
+    even.tar.gz        its groups have moved from the ring to `placement = "even"`, so no node has all of them
+    raised.tar.gz      it was founded with three replicas of each group, and has five
+    lowered.tar.gz     it is on its way from five replicas to three, so its topology has format 3. One node is behind
+    unsure.tar.gz      its `protocol.json` allows for an old node, because one node has been down since an upgrade
 
 `main` names the peer protocols of the releases that write each. No key in them ends before the year 2100. Certificates are
 left out, and the test makes its own.
@@ -41,7 +45,6 @@ from pathlib import Path
 from typing import Any, BinaryIO, TypeVar
 
 T = TypeVar("T")
-GROUPS = 3
 YEAR_2200_MS = "7258118400000"
 HELLO, REQUEST = 1, 4
 
@@ -55,6 +58,13 @@ def eventually(what: str, ask: Callable[[], T | None]) -> T:
     return answer
 
 
+def kill_at_once(pids: list[int]) -> None:
+    """Pauses all nodes first, so that none sees another one die and adds to its log."""
+    for number in [signal.SIGSTOP, signal.SIGKILL]:
+        for pid in pids:
+            os.kill(pid, number)
+
+
 def crc32c(data: bytes) -> int:
     crc = 0xFFFFFFFF
     for byte in data:
@@ -62,10 +72,6 @@ def crc32c(data: bytes) -> int:
         for _ in range(8):
             crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
     return crc ^ 0xFFFFFFFF
-
-
-def group_of(key: str) -> int:
-    return binascii.crc_hqx(key.encode(), 0) % 16384 * GROUPS // 16384
 
 
 def frame(kind: int, head: bytes) -> bytes:
@@ -113,6 +119,7 @@ class Cluster:
         # Redis commands, users, backups and recovery came with the same release.
         self.is_first_release = "\n  backup " not in self.run("--help")
         self.is_secure = not self.is_first_release
+        self.groups = 3
         self.reported: dict[str, Any] = {"exchanges": []}
 
     def run(self, *words: str, given: str = "") -> str:
@@ -126,6 +133,13 @@ class Cluster:
 
     def nodes(self) -> Any:
         return json.loads(Path("cluster.json").read_text())["nodes"]
+
+    def group_of(self, key: str) -> int:
+        return binascii.crc_hqx(key.encode(), 0) % 16384 * self.groups // 16384
+
+    def stored(self, node: int, name: str) -> Any:
+        """The contents of a JSON file in a node's data directory."""
+        return json.loads(Path(f"node-{node}/data/{name}").read_text())
 
     def at_leader(self, sent: bytes, read: Callable[[BinaryIO], bytes | None]) -> bytes:
         """Sends bytes to one shard after the other, until `read` accepts the answer."""
@@ -179,7 +193,7 @@ class Cluster:
         self.reported["exchanges"].append(exchange)
 
     def in_session(self, what: str, operations: list[list[bytes]], key: str) -> None:
-        opened = self.native(request([[struct.pack("<BI", 4, group_of(key))]]))
+        opened = self.native(request([[struct.pack("<BI", 4, self.group_of(key))]]))
         self.note(what, request(operations, struct.unpack_from("<Q", opened, 1)[0], 1), True)
 
     def write(self, part: str) -> None:
@@ -234,15 +248,16 @@ class Cluster:
         """The state hash of each group, once all its replicas have applied their whole log."""
         replicas = [group for shard in self.shards() for group in shard["groups"]]
         states = {(each["group"], each["last_index"], each["state_hash"]) for each in replicas}
-        is_settled = len(states) == GROUPS and all(each["last_applied"] == each["last_index"] for each in replicas)
+        is_settled = len(states) == self.groups and all(each["last_applied"] == each["last_index"] for each in replicas)
         return {group: state for group, _, state in sorted(states)} if is_settled else None
 
     def settle(self) -> dict[int, str]:
         time.sleep(3)  # replicas move, and expired keys leave
         return eventually("equal replicas", self.hashes)
 
-    def start(self, shards: int, *settings: str) -> None:
-        shape = ["--groups", str(GROUPS), "--shards", str(shards), *(["--secure"] if self.is_secure else [])]
+    def start(self, shards: int, *settings: str, nodes: int = 3) -> None:
+        shape = ["--nodes", str(nodes), "--groups", str(self.groups), "--shards", str(shards)]
+        shape += ["--secure"] if self.is_secure else []
         self.run("cluster", "start", "--dir", ".", *shape, "--", "--segment-bytes=32MiB", "--segment-pool=1", *settings)
         if self.is_secure:
             self.ask("access user admin --role admin")
@@ -268,7 +283,19 @@ class Cluster:
         self.reported["hashes"] = self.settle()
 
     def shards(self) -> Any:
-        return json.loads(self.ask("status --json"))["shards"]
+        """The status of each running shard. The command may exit with 1 while a node is down."""
+        done = subprocess.run([self.binary, "status", "--json", "--dir", "."], stdout=subprocess.PIPE, timeout=180)
+        return json.loads(done.stdout)["shards"]
+
+    def voters(self) -> dict[int, list[int]]:
+        """The voters of each group, as its leader reports them."""
+
+        def of_all_groups() -> dict[int, list[int]] | None:
+            replicas = [group for shard in self.shards() for group in shard["groups"]]
+            voters = {each["group"]: sorted(each["voters"]) for each in replicas if each["role"] == "leader"}
+            return voters if len(voters) == self.groups else None
+
+        return eventually("a leader of each group", of_all_groups)
 
     def lock_keys(self) -> list[str]:
         """The lease and the queue of the lock `held`. Locks have had them since peer protocol 9."""
@@ -281,14 +308,14 @@ class Cluster:
     def flush_all(self) -> None:
         """Writes keys, and puts a `FLUSHALL` into the log of each group."""
         self.ask("put-batch", "".join(f"flushed/{n}\tvalue\n" for n in range(20)))
-        for group in range(GROUPS):
+        for group in range(self.groups):
             self.native(request([[struct.pack("<BBI", 7, 1, group), resp(["FLUSHKEYS"])]]))
 
     def stop(self) -> None:
         if not self.is_first_release:
             self.ask("backup --to backup")
             self.redis("SET ends-while-stopped v PX 5000".split())
-            del self.reported["hashes"][group_of("ends-while-stopped")]  # its end is a new entry
+            del self.reported["hashes"][self.group_of("ends-while-stopped")]  # its end is a new entry
         self.ask("cluster stop")
         time.sleep(5)
 
@@ -297,9 +324,7 @@ class Cluster:
         return [Path(f"/proc/{node['pid']}/cmdline").read_text().replace("--init\0", "").split("\0")[:-1] for node in self.nodes()]
 
     def kill_nodes(self) -> None:
-        for number in [signal.SIGSTOP, signal.SIGKILL]:
-            for node in self.nodes():
-                os.kill(node["pid"], number)
+        kill_at_once([node["pid"] for node in self.nodes()])
         self.ask("cluster stop")  # waits until they are gone
 
     def kill(self) -> None:
@@ -310,11 +335,19 @@ class Cluster:
 
     def check_hashes(self) -> None:
         """Lets the release replay its own logs. A node that leads after the report, as during the stop, may have added an entry."""
-        for node in (node["id"] for node in self.nodes() if node["id"] != self.reported.get("given_up")):
+        for node in (node["id"] for node in self.nodes()):
+            if node in (self.reported.get("given_up"), self.reported.get("behind")):
+                continue
+
             self.run("recover", "inspect", f"node-{node}/data", "--to", f"{node}.replayed")
             replicas = json.loads(Path(f"{node}.replayed").read_text())["replicas"]
-            if any(replicas[group]["state_hash"] != state for group, state in self.reported["hashes"].items()):
-                sys.exit(f"the state of node {node} has changed since the report: run this again")
+            replayed = {replica["group"]: replica["state_hash"] for replica in replicas}
+
+            # Without a report of the voters, every node has every group.
+            for group, state in self.reported["hashes"].items():
+                is_held = "voters" not in self.reported or node in self.reported["voters"][group]
+                if is_held and replayed[group] != state:
+                    sys.exit(f"the state of node {node} has changed since the report: run this again")
 
     def pack(self, archive: Path) -> None:
         if not self.is_first_release:
@@ -381,7 +414,7 @@ def repaired(cluster: Cluster) -> None:
         sys.exit("no node was repaired")
     cluster.write("log")
     cluster.report()
-    cluster.ask("cluster stop")
+    cluster.kill_nodes()  # in an orderly stop, a node may still become leader and add an entry
     cluster.run("repair", "node-3/data", "--shard", "0")
     cluster.reported["given_up"] = 3
 
@@ -450,10 +483,10 @@ def moved(cluster: Cluster) -> None:
     cluster.write("snapshot")
     cluster.ask("snapshot --all")
     cluster.write("log")
-    for group in range(GROUPS):
+    for group in range(cluster.groups):
         cluster.ask(f"transfer --group {group} --to 1")
     # Zeros take no space in the archive.
-    fill = ["SET", next(key for key in "abcdef" if group_of(key) != group_of("moved")), "\0" * 1_000_000]
+    fill = ["SET", next(key for key in "abcdef" if cluster.group_of(key) != cluster.group_of("moved")), "\0" * 1_000_000]
     for _ in range(32):  # nearly one log file
         cluster.redis(fill)
     nodes = cluster.nodes()
@@ -468,7 +501,7 @@ def moved(cluster: Cluster) -> None:
     cluster.kill_nodes()
 
     def offsets() -> dict[str, str]:
-        records = cluster.run("wal", "inspect", "node-1/data", "--records", "--group", str(group_of("moved")))
+        records = cluster.run("wal", "inspect", "node-1/data", "--records", "--group", str(cluster.group_of("moved")))
         return {index: offset for offset, index in re.findall(r"(\d+) +entry group \d+ term \d+ index (\d+)", records)}
 
     def run_briefly(*lines: list[str]) -> None:
@@ -485,7 +518,7 @@ def moved(cluster: Cluster) -> None:
     cluster.ask("cluster start")
     cluster.ask("get moved --json")
     cluster.report()
-    if min(cluster.reported["moved"], default=0) <= cluster.shards()[0]["groups"][group_of("moved")]["snapshot_index"]:
+    if min(cluster.reported["moved"], default=0) <= cluster.shards()[0]["groups"][cluster.group_of("moved")]["snapshot_index"]:
         sys.exit("a start would replay no moved entry")
     cluster.kill_nodes()
 
@@ -612,12 +645,111 @@ def mixed(cluster: Cluster) -> None:
     cluster.kill_nodes()
 
 
+def even(cluster: Cluster) -> None:
+    """The logs have the moves, and what the nodes wrote of the groups that they have given away."""
+    cluster.is_secure = False
+    cluster.groups = 6
+    cluster.start(1, "--placement=ring", nodes=5)
+    cluster.write("snapshot")
+    cluster.ask("snapshot --all")
+    on_the_ring = cluster.voters()
+    cluster.ask("cluster stop")
+
+    described = Path("cluster.json")
+    described.write_text(described.read_text().replace("--placement=ring", "--placement=even"))
+    cluster.ask("cluster start")
+    eventually("a move", lambda: cluster.voters() != on_the_ring or None)
+    cluster.ask("wait --settled --timeout-ms 120000")
+
+    cluster.write("log")
+    cluster.report()
+    cluster.reported["voters"] = cluster.voters()
+    cluster.kill_nodes()
+
+
+def grow_to_five_replicas(cluster: Cluster) -> None:
+    """Writes the part `snapshot` with three replicas, and the part `log` with five."""
+    cluster.is_secure = False
+    cluster.groups = 6
+    cluster.start(1, "--placement=ring", nodes=5)
+    cluster.write("snapshot")
+    cluster.ask("snapshot --all")
+
+    cluster.ask("cluster replicas 5 --timeout-ms 60000")
+    cluster.ask("wait --settled --timeout-ms 120000")
+    cluster.write("log")
+
+
+def raised(cluster: Cluster) -> None:
+    grow_to_five_replicas(cluster)
+    cluster.report()
+    cluster.reported["voters"] = cluster.voters()
+    cluster.kill_nodes()
+
+
+def lowered(cluster: Cluster) -> None:
+    """On the ring, a group keeps its five replicas while a node of its new place is down. That holds the change halfway."""
+    grow_to_five_replicas(cluster)
+    *running, last = cluster.nodes()
+    os.kill(last["pid"], signal.SIGKILL)
+    cluster.reported["behind"] = last["id"]
+
+    def sizes() -> set[int]:
+        return {len(voters) for group, voters in cluster.voters().items() if group != 0}
+
+    eventually("leaders without the last node", lambda: sizes() == {5} or None)
+    cluster.ask("cluster replicas 3 --no-wait --timeout-ms 60000")
+    eventually("a group that has shrunk, and one that waits", lambda: sizes() == {3, 5} or None)
+    time.sleep(10)  # the other groups that can shrink do so
+
+    cluster.report()
+    cluster.reported["voters"] = cluster.voters()
+    kill_at_once([node["pid"] for node in running])
+    if any(cluster.stored(node["id"], "topology.json")["format"] != 3 for node in running):
+        sys.exit("a stored topology does not have format 3")
+
+
+def unsure(cluster: Cluster) -> None:
+    """Two nodes come from a release without `protocol.json`, and have not seen the third. So they log by the earlier rules.
+
+    No command comes before that, since a group that has begun with the later rules keeps them. The cluster has no snapshot.
+    """
+    cluster.is_secure = False
+    cluster.start(1)
+    starts = cluster.command_lines()
+    cluster.ask("cluster stop")
+
+    # Releases up to 0.1.3 do not write this file.
+    for file in Path().glob("node-*/data/protocol.json"):
+        file.unlink()
+
+    overflow = ["INCR {a}before", f"RPUSH {{a}}list {'j' * 10_000}", "INCR {a}after"]
+    cluster.reported["overflow_hex"] = request(commands(*overflow)).hex()
+    cluster.reported["behind"] = 3
+    two_nodes = [subprocess.Popen(line) for line in starts[:2]]
+    try:
+        cluster.redis(["RPUSH", "{a}list", *["d" * 10_000] * 104])
+        cluster.write("snapshot")
+        cluster.failing(b"has at most", *multi(*overflow))
+        cluster.write("log")
+        cluster.report()
+    finally:
+        kill_at_once([node.pid for node in two_nodes])
+        for node in two_nodes:
+            node.wait()
+
+    if any(cluster.stored(node, "protocol.json")["at_least"] != 7 for node in [1, 2]):
+        sys.exit("a node takes the cluster for upgraded")
+
+
 def main() -> None:
     binary, directory = (Path(argument).resolve() for argument in sys.argv[1:3])
     named = re.search(r"between nodes: (\d+)", Cluster(binary).run("--version"))
     protocol = int(named[1]) if named else 0
-    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9, whole: 10}
-    only = {limited: 9, mixed: 10}
+    since = {stopped: 0, killed: 0, corrected: 7, repaired: 7, full: 7, operated: 8, halfway: 8, moved: 9, queued: 9}
+    since |= {even: 11, raised: 11, lowered: 11}
+    # These show rules for commands that one protocol has introduced, or how it has dealt with older nodes.
+    only = {limited: 9, whole: 10, mixed: 10, unsure: 11}
     makers = [make for make, first in since.items() if first <= protocol] + [make for make, own in only.items() if own == protocol]
     for make in makers:
         if (directory / f"{make.__name__}.tar.gz").exists():

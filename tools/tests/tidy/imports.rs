@@ -1,13 +1,12 @@
 //! Builds the import graph of a crate's files, and checks it for cycles and layer violations.
 //!
 //! Invariants: a name is followed through every `use` to the file that defines it. That file is imported, and so is
-//! each one that re-exports the name on the way. Tests are ignored, and so are the old paths of `compat.rs`.
+//! each one that re-exports the name on the way. Tests are ignored.
 //! A submodule may use items of its parent module, so that an `impl` can span several files.
 //! Macro expansions, and method calls on a type that is not named, are not detected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::releases::is_compat;
 use crate::source::SourceFile;
 
 /// An edge of the graph: one file uses an item of another.
@@ -31,7 +30,7 @@ pub(crate) fn imports<'a>(files: &'a [SourceFile], dir: &str) -> Vec<Import<'a>>
         let others = targets.filter(|target| !module.starts_with(target));
         found.extend(others.map(|target| Import { from: &file.path, to: &modules.0[&target].path }));
     }
-    found.into_iter().filter(|import| !is_compat(import.to)).collect()
+    found.into_iter().collect()
 }
 
 impl Modules<'_> {

@@ -8,7 +8,6 @@ mod imports;
 mod links;
 mod names;
 mod planted_bugs;
-mod releases;
 mod rules;
 mod source;
 mod words;
@@ -20,7 +19,7 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 14] = [
+const UNSAFE_FILES: [&str; 13] = [
     "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
@@ -31,14 +30,12 @@ const UNSAFE_FILES: [&str; 14] = [
     "engine/src/host/waiting/ring.rs",
     "net/src/checksum.rs",
     "net/src/connection.rs",
-    "net/src/glommio.rs",
     "tools/src/command/client/lock/child.rs",
     "tools/src/command/client/lock/job.rs",
     "tools/src/command/shared/signals.rs",
 ];
 /// The layers of the engine, from the top. Each module imports only from lower layers.
-const ENGINE_LAYERS: [&[&str]; 14] = [
-    &["compat", "internal"],
+const ENGINE_LAYERS: [&[&str]; 13] = [
     &["host", "recover"],
     &["repair"],
     &["identity"],
@@ -57,23 +54,21 @@ const ENGINE_LAYERS: [&[&str]; 14] = [
 const COMMAND_LAYERS: [&[&str]; 4] =
     [&["mod"], &["client", "experiment", "help", "server"], &["admin", "machine"], &["shared"]];
 /// The layers of the load generator, from the top.
-const BENCH_LAYERS: [&[&str]; 6] = [
-    &["compat", "internal"],
-    &["runner"],
-    &["reporting"],
-    &["load"],
-    &["targets", "watch"],
-    &["clock", "duration", "figures"],
+const BENCH_LAYERS: [&[&str]; 4] = [&["runner"], &["reporting"], &["flags", "watch"], &["duration", "turns"]];
+/// The layers of the load itself, from the top.
+const LOAD_LAYERS: [&[&str]; 7] = [
+    &["collector"],
+    &["team", "timeline", "verification"],
+    &["driver"],
+    &["arrivals", "recorder"],
+    &["schedule", "workload"],
+    &["ledger", "nodes", "progress", "samples", "share", "stalls", "steps", "targets"],
+    &["clock", "figures"],
 ];
 /// The only file that may access rkyv archives directly.
 const ARCHIVE_DOOR: &str = "net/src/wire/archive.rs";
 /// The files that run the simulator with one mutant after the other.
-const MUTANT_RUNNERS: [&str; 4] = [
-    "engine/sim/src/compat.rs",
-    "engine/sim/src/internal.rs",
-    "engine/sim/src/mutation.rs",
-    "tools/src/command/experiment/sim.rs",
-];
+const MUTANT_RUNNERS: [&str; 2] = ["engine/sim/src/mutation.rs", "tools/src/command/experiment/sim.rs"];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tools/ lies in the root").to_owned()
@@ -91,8 +86,8 @@ fn read_repository() -> Vec<SourceFile> {
             let path = entry.expect("readable directory").path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             if path.is_dir() {
-                // The programs of the releases stay as they are, whatever rule comes later.
-                if !["target", "generated", "releases"].contains(&name.as_str()) && !name.starts_with('.') {
+                // These hold no source that is written by hand.
+                if !["target", "generated"].contains(&name.as_str()) && !name.starts_with('.') {
                     dirs.push(path);
                 }
             } else if name.ends_with(".rs") || name.ends_with(".md") || name == "Cargo.toml" {
@@ -145,6 +140,7 @@ fn directories_of_commands_import_downwards() {
 #[test]
 fn directories_of_the_load_generator_import_downwards() {
     check(|files| imports::imports_against_layers(files, "bench/src/", &BENCH_LAYERS));
+    check(|files| imports::imports_against_layers(files, "bench/load/src/", &LOAD_LAYERS));
 }
 
 #[test]
@@ -213,11 +209,6 @@ fn one_client_protocol() {
 }
 
 #[test]
-fn the_client_is_on_top() {
-    check(client::the_client_is_on_top);
-}
-
-#[test]
 fn deciders_are_pure() {
     check(rules::deciders_are_pure);
 }
@@ -261,16 +252,6 @@ fn names_use_the_usual_words() {
 #[test]
 fn messages_use_usual_english() {
     check(words::messages_use_usual_english);
-}
-
-#[test]
-fn the_product_does_not_use_compat() {
-    check(releases::compat_is_only_exported);
-}
-
-#[test]
-fn only_the_fixtures_name_a_release_by_its_commit() {
-    check(|files| releases::hashes_stay_in_their_place(files, include_str!("../releases/list.txt")));
 }
 
 /// `.cargo/config.toml` sets the seed of all of them.

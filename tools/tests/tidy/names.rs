@@ -13,9 +13,7 @@ pub(crate) fn json_keys_stay(files: &[SourceFile], known: &str) -> Vec<String> {
     let found: BTreeSet<String> = shown.flat_map(|file| file.serialized.clone()).collect();
     let known: BTreeSet<String> = known.lines().map(String::from).collect();
     let gone = known.difference(&found).map(|name| {
-        format!(
-            "{name} is gone: others read it; keep it for a release beside the better one, then take it off the list"
-        )
+        format!("{name} is gone: take it off the list, with an entry in the changelog if the manual names it")
     });
     let new = found.difference(&known).map(|name| format!("{name} is new: add it to the list"));
     gone.chain(new).collect()

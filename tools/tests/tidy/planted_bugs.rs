@@ -3,7 +3,7 @@
 use crate::source::SourceFile;
 
 /// The file that declares the mutants.
-const LIST: &str = "engine/mutants/src/internal.rs";
+const LIST: &str = "engine/mutants/src/lib.rs";
 /// The only way for a crate to depend on the list.
 const DEPENDENCY: &str = "ringraft-mutants = { workspace = true, optional = true }";
 

@@ -3,7 +3,7 @@
 use crate::source::{ItemPath, SourceFile};
 
 /// The crates: package, directory, allowed dependencies, and further dependencies allowed in tests and benches.
-pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 15] = [
+pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 16] = [
     ("ringraft-heap", "engine/heap/", &[], &[]),
     ("ringraft-mutants", "engine/mutants/", &[], &[]),
     ("ringraft-raft", "engine/raft/", &["mutants"], &["heap"]),
@@ -17,11 +17,12 @@ pub(crate) const CRATES: [(&str, &str, &[&str], &[&str]); 15] = [
     ("ringraft-gateway", "engine/gateway/", &["access", "client", "heap", "net"], &[]),
     ("ringraft-engine", "engine/", &["access", "heap", "mutants", "net", "raft", "scripts", "wal"], &["sim"]),
     ("ringraft-page", "bench/page/", &[], &[]),
-    ("ringraft-bench", "bench/", &["checker", "client", "net", "page"], &["engine", "raft", "wal"]),
+    ("ringraft-load", "bench/load/", &["checker", "client", "net", "page"], &[]),
+    ("ringraft-bench", "bench/", &["checker", "client", "load", "net", "page"], &["engine", "raft", "wal"]),
     (
         "ringraft-tools",
         "tools/",
-        &["access", "bench", "client", "engine", "gateway", "heap", "net", "raft", "sim", "wal"],
+        &["access", "bench", "client", "engine", "gateway", "heap", "load", "net", "raft", "sim", "wal"],
         &[],
     ),
 ];
@@ -97,6 +98,7 @@ pub(crate) fn glommio_only_in_hosts(files: &[SourceFile]) -> Vec<String> {
         "wal/tests/",
         "net/tests/",
         "net/benches/",
+        "wal/src/buffer.rs",
         "engine/tests/",
         "engine/benches/",
         "bench/benches/",
@@ -113,8 +115,8 @@ pub(crate) fn tokio_only_in_adapters(files: &[SourceFile]) -> Vec<String> {
         "tools/",
         "net/client/examples/",
         "net/client/tests/",
-        "net/src/client_library/tokio/",
-        "net/src/client_library/blocking/client.rs",
+        "net/client/src/tokio/",
+        "net/client/src/blocking/client.rs",
     ];
     crate_only_where(files, "tokio", |file| file.is_named("tokio.rs") || file.is_under(&dirs))
 }
@@ -206,8 +208,8 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
             || file.is_under(&[
                 "wal/src/disks/device/",
                 "net/src/tls/",
-                "net/src/client_library/tokio/",
-                "net/src/client_library/blocking/lookup.rs",
+                "net/client/src/tokio/",
+                "net/client/src/blocking/lookup.rs",
             ])
     };
     let impure = ["Instant", "SystemTime", "RandomState", "Mutex", "RwLock", "Condvar", "mpsc"];
@@ -273,7 +275,7 @@ mod tests {
         assert_eq!(broken_by(glommio_only_in_hosts, "wal/src/disks/device/zeros.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(glommio_only_in_hosts, "net/src/glommio.rs", "use glommio::io::DmaFile;"), 0);
         assert_eq!(broken_by(tokio_only_in_adapters, "engine/src/host/mod.rs", "use tokio::spawn;"), 1);
-        assert_eq!(broken_by(tokio_only_in_adapters, "net/src/compat/client/tokio.rs", "use tokio::spawn;"), 0);
+        assert_eq!(broken_by(tokio_only_in_adapters, "net/client/src/tokio/mod.rs", "use tokio::spawn;"), 0);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/client.rs", "#[derive(rkyv::Archive)] struct A;"), 1);
         assert_eq!(broken_by(rkyv_only_on_the_wire, "net/src/wire/mod.rs", "use rkyv::Archive;"), 0);
     }

@@ -5,40 +5,24 @@ use crate::source::SourceFile;
 /// Words that no name may contain, and the word to use.
 const REPLACED_WORDS: [(&str, &str); 2] = [("patience", "timeout"), ("folder", "directory")];
 
-/// Names of a release that contain such a word, and the paths below which they are used.
-const FROZEN_NAMES: [(&str, &[&str]); 12] = [
-    ("ELECTION_PATIENCE", &["tools/src/chaos/"]),
-    ("FOLDER", &["tools/src/namespace.rs", "tools/src/chaos/network.rs"]),
-    ("FlushFolder", &["wal/", "engine/"]),
-    ("Folder", &["engine/src/repair/mod.rs"]),
-    ("FolderReport", &[""]),
-    ("PATIENCE", &["tools/src/", "tools/tests/processes/raw.rs"]),
+/// The names with such a word that users know, and the paths below which they are used: two of the client, a flag, and a key
+/// of JSON output.
+const NAMES_OF_USERS: [(&str, &[&str]); 4] = [
     ("disk_full_patience", &[""]),
-    (
-        "folder",
-        &[
-            "bench/src/compat.rs",
-            "engine/src/host/maintenance/repair.rs",
-            "tools/src/lib.rs",
-            "tools/src/chaos/runner.rs",
-            "tools/src/command/experiment/",
-        ],
-    ),
+    ("with_patience", &["net/client/"]),
     ("patience_seconds", &["tools/src/command/server/cluster.rs"]),
-    ("patience_ticks", &["engine/"]),
-    ("real_folder", &["tools/src/"]),
-    ("with_patience", &["net/"]),
+    ("folder", &["tools/src/chaos/runner.rs", "tools/src/command/experiment/chaos.rs"]),
 ];
 
-/// Checks that only frozen names contain a replaced word.
+/// Checks that only names that users know contain a replaced word.
 pub(crate) fn names_use_the_usual_words(files: &[SourceFile]) -> Vec<String> {
     let mut broken = Vec::new();
     for file in files {
         for name in &file.words {
-            let is_frozen = FROZEN_NAMES.iter().any(|(frozen, paths)| frozen == name && file.is_under(paths));
+            let is_known = NAMES_OF_USERS.iter().any(|(known, paths)| known == name && file.is_under(paths));
             let replaced = REPLACED_WORDS.iter().find(|(word, _)| name.to_lowercase().contains(word));
             if let Some((word, usual)) = replaced
-                && !is_frozen
+                && !is_known
             {
                 broken.push(format!("{}: `{name}`: write {usual}, not {word}", file.path));
             }
@@ -79,9 +63,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replaced_word_is_found_unless_the_name_is_frozen() {
+    fn a_replaced_word_is_found_unless_users_know_the_name() {
         let text = "fn lock(patience: u8, data_folder: u8) { with_patience(); }";
-        assert_eq!(names_use_the_usual_words(&[SourceFile::new("net/src/a.rs", text)]).len(), 2);
+        assert_eq!(names_use_the_usual_words(&[SourceFile::new("net/client/src/a.rs", text)]).len(), 2);
         assert_eq!(names_use_the_usual_words(&[SourceFile::new("wal/src/a.rs", text)]).len(), 3);
     }
 

@@ -34,7 +34,7 @@ fn config() -> ValidConfig {
     config.validate(WalIdentity { cluster: [3; 16], node: 1, shard: 0 }).expect("valid")
 }
 
-fn flush(wal: &mut Wal<MemDisk>, disk: &mut MemDisk) {
+fn flush(wal: &mut Wal, disk: &mut MemDisk) {
     let mut durables = Vec::new();
     while wal.durable_sequence() < wal.accepted_sequence() {
         wal.submit(disk).expect("not poisoned");
@@ -42,7 +42,7 @@ fn flush(wal: &mut Wal<MemDisk>, disk: &mut MemDisk) {
     }
 }
 
-fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, term: u64, index: u64, bytes: usize) -> bool {
+fn append(wal: &mut Wal, disk: &mut MemDisk, group: u32, term: u64, index: u64, bytes: usize) -> bool {
     if wal.begin_entry(group, term, index, bytes, disk).is_err() {
         return false;
     }
@@ -51,14 +51,14 @@ fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, term: u64, ind
     true
 }
 
-fn mark(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, index: u64, replaces_log: bool) {
+fn mark(wal: &mut Wal, disk: &mut MemDisk, group: u32, index: u64, replaces_log: bool) {
     let mark = SnapshotMark { term: 1, index, file_bytes: BLOCK as u64, state_hash: index, replaces_log };
     wal.append_snapshot_mark(group, mark, disk).expect("space");
     disk.snapshots_mut().insert(SnapshotName { group, index }, vec![1; BLOCK]);
 }
 
 /// Marks a snapshot every ten entries and reclaims the entries that it covers.
-fn snapshot(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, group: u32, index: u64) {
+fn snapshot(wal: &mut Wal, disk: &mut MemDisk, group: u32, index: u64) {
     if index > 0 && index.is_multiple_of(10) {
         mark(wal, disk, group, index, false);
         wal.reclaim(group, index + 1).expect("covered");

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use procfs_core::process::MountInfo;
+
 /// The size that tmpfs gives an empty directory: `2 * BOGO_DIRENT_SIZE` in Linux's `mm/shmem.c`.
 const TMPFS_DIRECTORY_BYTES: u64 = 40;
 
@@ -51,22 +53,25 @@ impl Mount {
 /// The innermost mount that holds `dir`, by the text of `/proc/self/mountinfo`.
 #[must_use]
 pub fn mount_of(mountinfo: &str, dir: &Path) -> Option<Mount> {
+    // Each line is parsed by itself, so that an odd one does not hide the others.
     let mounts = mountinfo.lines().filter_map(mount);
     // Of two mounts at the same point, the later one hides the earlier.
     mounts.filter(|mount| dir.starts_with(&mount.at)).max_by_key(|mount| mount.at.len())
 }
 
 fn mount(line: &str) -> Option<Mount> {
-    let (before, after) = line.split_once(" - ")?;
-    let mut fields = before.split(' ').skip(2);
-    let device = fields.next()?.to_owned();
-    let at = fields.nth(1)?.replace("\\040", " ");
+    let info = MountInfo::from_line(line).ok()?;
 
-    let options: Vec<&str> = after.rsplit(' ').next()?.split(',').collect();
-    let is_volatile = options.contains(&"volatile") || options.contains(&"fsync=volatile");
-    let is_lazy = options.contains(&"lazytime");
-
-    Some(Mount { kind: after.split(' ').next()?.to_owned(), at, device, is_volatile, is_lazy })
+    let options = &info.super_options;
+    let skips_fsync = options.get("fsync").is_some_and(|mode| mode.as_deref() == Some("volatile"));
+    Some(Mount {
+        // The kernel escapes a space, and the parser leaves it so.
+        at: info.mount_point.to_string_lossy().replace("\\040", " "),
+        is_volatile: options.contains_key("volatile") || skips_fsync,
+        is_lazy: options.contains_key("lazytime"),
+        kind: info.fs_type,
+        device: info.majmin,
+    })
 }
 
 fn own_mount(directory: &Path) -> Option<Mount> {
@@ -111,7 +116,7 @@ mod tests {
             let line = format!("1 0 0:9 / / rw - overlay volatile rw,upperdir={path},{option},uuid=on");
             assert_eq!(mount(&line).unwrap().is_volatile, option.ends_with("volatile"));
             for (end, _) in line.char_indices() {
-                assert_eq!(mount(&line[..end]).is_some(), line[..end].contains(" - "));
+                assert_eq!(mount(&line[..end]).is_some(), line[..end].contains(" - overlay volatile "));
             }
         }
     }

@@ -45,7 +45,7 @@ mod tests {
             OpenStep::Lock(second),
             OpenStep::Flush(first),
             OpenStep::Flush(second),
-            OpenStep::FlushFolder,
+            OpenStep::FlushDirectory,
         ];
         assert!(steps(2).eq(expected));
     }

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use crate::buffer::Buffer;
 use crate::config::ValidConfig;
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 use crate::error::WalError;
@@ -16,20 +17,6 @@ use crate::snapshots::{SnapshotFile, SnapshotName};
 use crate::wal::Wal;
 use crate::write::group_commit::Completed;
 use crate::write::open_batch::Durable;
-
-/// Memory of a [`MemDisk`].
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct MemBuffer {
-    bytes: Vec<u8>,
-    /// Lets the disk count its live buffers by reference count.
-    _alive: Rc<()>,
-}
-
-impl AsRef<[u8]> for MemBuffer {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
-}
 
 /// What a crash leaves of one block of an unfinished write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,12 +35,11 @@ pub struct MemDisk {
     files: BTreeMap<FileNumber, Vec<u8>>,
     snapshots: BTreeMap<SnapshotName, Vec<u8>>,
     parts: BTreeMap<SnapshotName, Vec<u8>>,
-    pending: Vec<DiskOperation<MemBuffer>>,
+    pending: Vec<DiskOperation>,
     block_bytes: usize,
     alive: Rc<()>,
     read_bytes: usize,
     /// The content of `wal.reach`. A write of it ends at once.
-    #[doc(hidden)]
     pub reach: Vec<u8>,
     /// Maximum number of segment files; creating more fails with [`DiskError::NoSpace`].
     pub files_max: Option<u32>,
@@ -70,7 +56,7 @@ impl MemDisk {
 
     /// Pending operations, oldest first.
     #[must_use]
-    pub fn pending(&self) -> &[DiskOperation<MemBuffer>] {
+    pub fn pending(&self) -> &[DiskOperation] {
         &self.pending
     }
 
@@ -118,7 +104,7 @@ impl MemDisk {
     ///
     /// # Panics
     /// If there is no such operation.
-    pub fn finish(&mut self, position: usize) -> DiskCompletion<MemBuffer> {
+    pub fn finish(&mut self, position: usize) -> DiskCompletion {
         let operation = self.pending.remove(position);
         let ticket = operation.ticket();
         let result = match operation {
@@ -129,7 +115,7 @@ impl MemDisk {
             }
             DiskOperation::Read { file, offset, length, .. } => {
                 let bytes = &self.files[&file][offset as usize..offset as usize + length];
-                Ok(Done::Read(MemBuffer { bytes: bytes.to_vec(), ..MemBuffer::default() }))
+                Ok(Done::Read(bytes.to_vec().into()))
             }
             DiskOperation::WriteSnapshot { snapshot, offset, buffer, length, .. } => {
                 let part = self.parts.entry(snapshot).or_default();
@@ -165,7 +151,7 @@ impl MemDisk {
         DiskCompletion { ticket, result }
     }
 
-    fn finish_snapshot(&mut self, snapshot: SnapshotName, bytes: u64) -> Result<Done<MemBuffer>, DiskError> {
+    fn finish_snapshot(&mut self, snapshot: SnapshotName, bytes: u64) -> Result<Done, DiskError> {
         let part = self.parts.remove(&snapshot).unwrap_or_default();
         let done = part.len() as u64;
         if done != bytes {
@@ -176,11 +162,11 @@ impl MemDisk {
         Ok(Done::Finished)
     }
 
-    fn read_snapshot(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Done<MemBuffer>, DiskError> {
+    fn read_snapshot(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Done, DiskError> {
         let bytes = self.snapshots.get(&snapshot).map_or(&[][..], Vec::as_slice);
         let found = bytes.get(offset as usize..).unwrap_or_default();
         match found.get(..length) {
-            Some(found) => Ok(Done::Read(MemBuffer { bytes: found.to_vec(), ..MemBuffer::default() })),
+            Some(found) => Ok(Done::Read(found.to_vec().into())),
             None => {
                 let (file, done) = (FileName::Snapshot(snapshot), found.len() as u64);
                 Err(DiskError::Short { operation: "read", file, done, expected: length as u64 })
@@ -192,7 +178,7 @@ impl MemDisk {
     ///
     /// # Panics
     /// If there is no such operation.
-    pub fn fail(&mut self, position: usize, error: DiskError) -> DiskCompletion<MemBuffer> {
+    pub fn fail(&mut self, position: usize, error: DiskError) -> DiskCompletion {
         let ticket = self.pending.remove(position).ticket();
         DiskCompletion { ticket, result: Err(error) }
     }
@@ -202,7 +188,7 @@ impl MemDisk {
     ///
     /// # Errors
     /// Those of [`Wal::complete`].
-    pub fn run(&mut self, wal: &mut Wal<Self>, out: &mut Vec<Durable>) -> Result<Vec<Completed<MemBuffer>>, WalError> {
+    pub fn run(&mut self, wal: &mut Wal, out: &mut Vec<Durable>) -> Result<Vec<Completed>, WalError> {
         let mut completed = Vec::new();
         while !self.pending.is_empty() {
             let completion = self.finish(0);
@@ -274,24 +260,14 @@ impl MemDisk {
 }
 
 impl Disk for MemDisk {
-    type Buffer = MemBuffer;
-
-    fn allocate(&mut self, bytes: usize) -> MemBuffer {
+    fn allocate(&mut self, bytes: usize) -> Buffer {
         // Not zeros: the WAL must not rely on them.
-        MemBuffer { bytes: vec![0xA5; bytes], _alive: Rc::clone(&self.alive) }
+        Buffer::Heap { bytes: vec![0xA5; bytes], alive: Some(Rc::clone(&self.alive)) }
     }
 
-    fn bytes_mut(buffer: &mut MemBuffer) -> &mut [u8] {
-        &mut buffer.bytes
-    }
-
-    fn trim(buffer: &mut MemBuffer, bytes: usize) {
-        buffer.bytes.truncate(bytes);
-    }
-
-    fn submit(&mut self, operation: DiskOperation<MemBuffer>) {
+    fn submit(&mut self, operation: DiskOperation) {
         if let DiskOperation::Write { offset, buffer, length, .. } = &operation {
-            assert!(buffer.bytes.len() == *length, "a buffer is trimmed to what is written of it");
+            assert!((**buffer).as_ref().len() == *length, "a buffer is trimmed to what is written of it");
             let is_aligned = length.is_multiple_of(self.block_bytes) && offset.is_multiple_of(self.block_bytes as u64);
             assert!(is_aligned, "direct I/O writes whole blocks, not {length} bytes at {offset}");
         }

@@ -116,7 +116,7 @@ impl EntryReader {
     }
 
     /// The next operation for the disk; `None` if one is in flight or no read waits.
-    pub(crate) fn start<B>(&mut self, block_bytes: u64, tickets: &mut Tickets) -> Option<DiskOperation<B>> {
+    pub(crate) fn start(&mut self, block_bytes: u64, tickets: &mut Tickets) -> Option<DiskOperation> {
         let oldest = self.waiting.first().filter(|_| self.running.is_none())?;
         let earliest = self.waiting.iter().min_by_key(|read| read.window)?;
         self.started += 1;

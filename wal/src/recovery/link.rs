@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 
 use super::recovered::{Recovered, RecoveredSegment, WriteCursor};
 use super::scan::{Claim, ScannedRecord, SegmentScan, StopReason};
-use super::{LogDamage, LostRange, Note, RecoveryError};
+use super::{LogDamage, LostRange, Note, RecoveryError, old_formats};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
-use crate::format::batch::VERSION;
 use crate::rules;
 
 /// The maximum distance between the segment ids of a log. A [`Location`](crate::read::locations::Location) distinguishes ids
@@ -54,17 +53,7 @@ pub(super) fn link(
             }
         }
     }
-    // A client's value can imitate an unsalted header, so such claims count only if the log does not end with a salted
-    // batch. If it does, all real unsalted headers are older than that batch and prove nothing more.
-    if !parts.first().is_some_and(|part| scans[part.scan_index].ends_salted()) {
-        scans.iter_mut().for_each(SegmentScan::trust_unsalted_claims);
-        // No batch of this log confirms the salt in `wal.meta`. If a header has another salt, refuse the log: a wrong
-        // `wal.meta` must not hide the batches that were written after the conversion to version 2.
-        let hidden = scans.iter().find_map(|scan| Some((scan.file, scan.other_salt_block?)));
-        if let Some((file, block)) = hidden {
-            return Err(RecoveryError::Version { file, offset: block * config.block_bytes as u64, version: VERSION });
-        }
-    }
+    old_formats::weigh_unsalted_claims(&mut scans, parts.first().map(|part| part.scan_index), config.block_bytes)?;
     let scans = &scans[..];
     let end = parts.first().map_or(0, |part| part.last_sequence);
     let live_first = parts.last().and_then(|part| scans[part.scan_index].segment_id).unwrap_or(0);

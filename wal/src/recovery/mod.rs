@@ -8,6 +8,7 @@
 //! Recovery does not repair a log from peers.
 
 mod link;
+mod old_formats;
 mod recovered;
 pub(crate) mod scan;
 
@@ -312,13 +313,11 @@ impl Recovery {
 
     /// Takes the first block of a file. Once every file's first block was given, [`Recovery::next_file`] says which
     /// files must be read in full.
-    #[doc(hidden)]
     pub fn first_block(&mut self, file: FileNumber, block: &[u8]) {
         self.unread.insert((scan::named_segment(&self.config, block).unwrap_or(u64::MAX), file));
     }
 
     /// The next file to read, newest first; `None` once the unread files are known to be free.
-    #[doc(hidden)]
     pub fn next_file(&mut self) -> Option<FileNumber> {
         let (segment_id, _) = self.unread.last()?;
         if !link::is_whole_above(*segment_id, &self.scans, self.reach.sequence) {
@@ -352,7 +351,6 @@ impl Recovery {
     }
 
     /// Takes the content of `wal.reach`.
-    #[doc(hidden)]
     pub fn reach(&mut self, file: &[u8]) {
         self.reach = Reach::decode(file, &self.config);
     }

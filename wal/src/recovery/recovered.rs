@@ -53,14 +53,12 @@ impl RecoveredGroup {
     }
 
     /// The last entry that `wal.reach` proves to be committed, or 0.
-    #[doc(hidden)]
     #[must_use]
     pub fn committed_index(&self) -> u64 {
         self.committed_index
     }
 
     /// The first entry that neither `wal.reach` nor a snapshot proves to be committed.
-    #[doc(hidden)]
     #[must_use]
     pub fn first_uncommitted_index(&self) -> u64 {
         self.committed_index.max(self.marks.last().map_or(0, |mark| mark.index)) + 1

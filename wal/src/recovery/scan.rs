@@ -164,17 +164,6 @@ impl SegmentScan {
         self.batches.first().map_or(0, |batch| batch.header.sequence)
     }
 
-    /// Whether the last intact batch has a salted header.
-    pub(crate) fn ends_salted(&self) -> bool {
-        self.batches.last().is_some_and(|batch| batch.header.version != UNSALTED_VERSION)
-    }
-
-    /// Adds the unsalted claims to the others. If a segment has both, the salted ones are newer and claim more.
-    pub(crate) fn trust_unsalted_claims(&mut self) {
-        self.unsalted_claims.append(&mut self.claims);
-        self.claims = std::mem::take(&mut self.unsalted_claims);
-    }
-
     /// The intact batch of this sequence.
     pub(crate) fn batch(&self, sequence: u64) -> Option<&ScannedBatch> {
         self.batches.get(usize::try_from(sequence.checked_sub(self.first_sequence())?).ok()?)

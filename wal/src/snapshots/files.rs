@@ -15,13 +15,13 @@ const PARTS_MAX: usize = 64;
 
 /// The completion of an operation on a snapshot file.
 #[derive(Debug)]
-pub struct SnapshotDone<B> {
+pub struct SnapshotDone {
     /// Which operation.
     pub ticket: Ticket,
     /// Which snapshot.
     pub snapshot: SnapshotName,
     /// The result. An error affects only this snapshot.
-    pub result: Result<Done<B>, DiskError>,
+    pub result: Result<Done, DiskError>,
 }
 
 /// The operations in flight and the part files being written.
@@ -103,7 +103,7 @@ impl SnapshotFiles {
     }
 
     /// Records a completion and returns its snapshot; `None` if the ticket is not that of a snapshot operation.
-    pub(crate) fn ended<B>(&mut self, ticket: Ticket, result: &Result<Done<B>, DiskError>) -> Option<SnapshotName> {
+    pub(crate) fn ended(&mut self, ticket: Ticket, result: &Result<Done, DiskError>) -> Option<SnapshotName> {
         let position = self.pending.iter().position(|pending| pending.ticket == ticket)?;
         let Pending { snapshot, kind, .. } = self.pending.swap_remove(position);
         match (kind, result) {

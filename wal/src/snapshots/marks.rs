@@ -14,7 +14,7 @@ use crate::wal::{Appended, Wal};
 use crate::write::append::SpaceNeeded;
 use crate::write::open_batch::Purpose;
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Appends a mark: the finished file of `group` and `mark.index` is durable. With [`SnapshotMark::replaces_log`]
     /// the group's entries are dropped at once, and the next one must be `mark.index + 1`. Earlier entries may still be
     /// reported durable. Before reclaiming entries or removing files because of a mark, wait until
@@ -22,7 +22,12 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// It covers entries that the log does not hold, or less than was reclaimed; full, or poisoned.
-    pub fn append_snapshot_mark(&mut self, group: u32, mark: SnapshotMark, disk: &mut D) -> Result<Appended, WalError> {
+    pub fn append_snapshot_mark(
+        &mut self,
+        group: u32,
+        mark: SnapshotMark,
+        disk: &mut dyn Disk,
+    ) -> Result<Appended, WalError> {
         self.check_poison()?;
         self.check_mark(group, &mark)?;
         let bytes = SNAPSHOT_MARK_BYTES;
@@ -50,7 +55,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Full, or poisoned.
-    pub fn note_loss(&mut self, group: u32, term: u64, index: u64, disk: &mut D) -> Result<Appended, WalError> {
+    pub fn note_loss(&mut self, group: u32, term: u64, index: u64, disk: &mut dyn Disk) -> Result<Appended, WalError> {
         let first = Beginning { held: true, term, index, is_first: true };
         let beginning = self.beginning(group).map_or(first, |known| Beginning { term, index, ..known });
         let accepted = self.push_beginning(group, beginning, true, disk)?; // flagged as carried, so it voids nothing
@@ -64,7 +69,12 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// Full, or poisoned.
-    pub fn append_beginning(&mut self, group: u32, beginning: Beginning, disk: &mut D) -> Result<Appended, WalError> {
+    pub fn append_beginning(
+        &mut self,
+        group: u32,
+        beginning: Beginning,
+        disk: &mut dyn Disk,
+    ) -> Result<Appended, WalError> {
         let accepted = self.push_beginning(group, beginning, false, disk)?;
         let durable = self.note_record(group);
         durable.entry = None;
@@ -81,7 +91,7 @@ impl<D: Disk> Wal<D> {
         group: u32,
         beginning: Beginning,
         carried: bool,
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         let bytes = BEGINNING_BYTES;

@@ -13,7 +13,7 @@ use crate::format::record::SnapshotMark;
 use crate::rules;
 use crate::wal::Wal;
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Writes a piece of a snapshot to its part file. The piece at offset 0 starts the file over; the others follow in
     /// order, one at a time. [`Wal::complete`] returns the result, as for all snapshot operations.
     ///
@@ -25,7 +25,7 @@ impl<D: Disk> Wal<D> {
         snapshot: SnapshotName,
         offset: u64,
         bytes: &[u8],
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Ticket, SnapshotError> {
         self.check_snapshot_piece(snapshot, offset, bytes.len())?;
         self.snapshot_files.admit(snapshot, FileOperation::Write)?;
@@ -33,8 +33,8 @@ impl<D: Disk> Wal<D> {
         self.snapshot_files.extend(snapshot, offset, bytes.len())?;
         let length = bytes.len();
         let mut buffer = disk.allocate(length);
-        D::bytes_mut(&mut buffer)[..length].copy_from_slice(bytes);
-        D::trim(&mut buffer, length);
+        buffer.bytes_mut()[..length].copy_from_slice(bytes);
+        buffer.trim(length);
         let ticket = self.snapshot_files.begin(&mut self.tickets, snapshot, FileOperation::Write);
         disk.submit(DiskOperation::WriteSnapshot { ticket, snapshot, offset, buffer: Rc::new(buffer), length });
         Ok(ticket)
@@ -45,7 +45,7 @@ impl<D: Disk> Wal<D> {
     /// # Errors
     /// No piece was written, a piece failed, a mark names the finished file, too many operations are in flight, or the
     /// WAL is poisoned.
-    pub fn finish_snapshot(&mut self, snapshot: SnapshotName, disk: &mut D) -> Result<Ticket, SnapshotError> {
+    pub fn finish_snapshot(&mut self, snapshot: SnapshotName, disk: &mut dyn Disk) -> Result<Ticket, SnapshotError> {
         self.check_poison().map_err(|_| SnapshotError::Poisoned)?;
         self.snapshot_files.admit(snapshot, FileOperation::Finish)?;
         self.check_unmarked(snapshot)?;
@@ -64,7 +64,7 @@ impl<D: Disk> Wal<D> {
         snapshot: SnapshotName,
         offset: u64,
         length: usize,
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Ticket, SnapshotError> {
         self.check_snapshot_piece(snapshot, offset, length)?;
         self.snapshot_files.admit(snapshot, FileOperation::Read)?;
@@ -81,7 +81,7 @@ impl<D: Disk> Wal<D> {
         &mut self,
         snapshot: SnapshotName,
         part: bool,
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Ticket, SnapshotError> {
         self.check_poison().map_err(|_| SnapshotError::Poisoned)?;
         self.snapshot_files.admit(snapshot, FileOperation::Remove { part })?;

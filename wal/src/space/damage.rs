@@ -6,7 +6,7 @@
 use crate::disk::{Disk, DiskOperation, FileNumber};
 use crate::wal::Wal;
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Begins a pass over the segments that the log has now.
     pub fn begin_scrub(&mut self) {
         self.scrub.begin(&self.segments);
@@ -24,7 +24,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Starts the next read of the pass, of at most `bytes` or one block. Returns `false` if the pass is over.
-    pub fn scrub(&mut self, bytes: usize, disk: &mut D) -> bool {
+    pub fn scrub(&mut self, bytes: usize, disk: &mut dyn Disk) -> bool {
         if self.is_scrubbing() {
             return true;
         }
@@ -61,7 +61,7 @@ impl<D: Disk> Wal<D> {
 
     /// Advances the retirement of a damaged segment; called once per tick. If the segment is active, starts a new one.
     /// Once it is dead, makes sure that a batch declares so.
-    pub(crate) fn go_on_retiring(&mut self, disk: &mut D) {
+    pub(crate) fn go_on_retiring(&mut self, disk: &mut dyn Disk) {
         let Some(segment_id) = self.scrub.retiring.filter(|_| self.poison.is_none()) else { return };
         if segment_id < self.segments.live_id() {
             self.scrub.retiring = None;

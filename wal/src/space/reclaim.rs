@@ -15,7 +15,7 @@ use crate::error::WalError;
 use crate::read::index::GroupIndex;
 use crate::wal::Wal;
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// Forgets the entries of a group below `before_index`. Returns the number of segments that became free.
     ///
     /// To be able to fall back to the older snapshot, a host reclaims only the entries that it covers.
@@ -56,7 +56,7 @@ impl<D: Disk> Wal<D> {
 
     /// Removes the last file if it is surplus. If that file holds the active segment, starts a new segment instead, so
     /// that the file can become free.
-    pub(crate) fn shrink(&mut self, disk: &mut D) {
+    pub(crate) fn shrink(&mut self, disk: &mut dyn Disk) {
         // Remove no file before the first flush: until then, the log on disk may end with a seal that names any free
         // file.
         if self.poison.is_some() || self.stats.flushes == 0 || self.reader.under_way() > 0 || self.is_scrubbing() {

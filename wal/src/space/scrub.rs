@@ -65,7 +65,7 @@ impl SegmentScrub {
     }
 
     /// Takes the result of the read in flight.
-    pub(crate) fn read<B: AsRef<[u8]>>(&mut self, segments: &Segments, result: Result<Done<B>, DiskError>) {
+    pub(crate) fn read(&mut self, segments: &Segments, result: Result<Done, DiskError>) {
         let Some(mut check) = self.take_check(segments) else { return };
         let reached = result.map_err(|error| error.to_string()).and_then(|done| {
             let Done::Read(buffer) = done else { return Ok(false) };

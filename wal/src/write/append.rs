@@ -131,7 +131,7 @@ impl Carried {
     const NOTHING: Self = Self { hard_states: 0, bytes: 0 };
 }
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     // The entries of a leader, which are built in place
 
     /// Begins an entry. The caller then passes its payload, at most `payload_bytes`, to [`Wal::put`] in pieces.
@@ -145,13 +145,13 @@ impl<D: Disk> Wal<D> {
         term: u64,
         index: u64,
         payload_bytes: usize,
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<(), WalError> {
         self.begin(entry_header(group, term, index), payload_bytes, disk)
     }
 
     /// Makes space for the whole entry at once, so that neither [`Wal::put`] nor [`Wal::finish_entry`] can be refused.
-    fn begin(&mut self, header: RecordHeader, payload_bytes: usize, disk: &mut D) -> Result<(), WalError> {
+    fn begin(&mut self, header: RecordHeader, payload_bytes: usize, disk: &mut dyn Disk) -> Result<(), WalError> {
         self.prepare_for_entry(header.group, header.index, record::HEADER_BYTES + payload_bytes, disk)?;
 
         let open = self.open.as_mut().expect("space was made");
@@ -189,7 +189,7 @@ impl<D: Disk> Wal<D> {
         term: u64,
         index: u64,
         payload: &[u8],
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Appended, WalError> {
         let header = RecordHeader { flags: FLAG_MEMBERSHIP, ..entry_header(group, term, index) };
         self.begin(header, payload.len(), disk)?;
@@ -203,7 +203,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// The bytes are not exactly one intact entry record. The other errors are those of [`Wal::begin_entry`].
-    pub fn append_record(&mut self, bytes: &[u8], disk: &mut D) -> Result<Appended, WalError> {
+    pub fn append_record(&mut self, bytes: &[u8], disk: &mut dyn Disk) -> Result<Appended, WalError> {
         let (view, consumed) = record::parse(bytes)?.ok_or(RecordError::Unexpected)?;
 
         // The bytes go into the log unchanged. So a leader could otherwise write a vote, a mark or a seal there.
@@ -216,8 +216,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Like [`Wal::append_record`], for a record that the caller has verified in the same way.
-    #[doc(hidden)]
-    pub fn append_verified(&mut self, bytes: &[u8], disk: &mut D) -> Result<Appended, WalError> {
+    pub fn append_verified(&mut self, bytes: &[u8], disk: &mut dyn Disk) -> Result<Appended, WalError> {
         let RecordHeader { group, term, index, length, .. } = record::header(bytes);
         self.prepare_for_entry(group, index, length as usize, disk)?;
 
@@ -228,15 +227,13 @@ impl<D: Disk> Wal<D> {
 
     /// The most bytes that [`Wal::rewrite`] accepts. It places its records like a single one, so the size limit of one
     /// record applies.
-    #[doc(hidden)]
     #[must_use]
     pub fn rewrite_bytes_max(&self) -> usize {
         self.config.record_bytes_max
     }
 
     /// Appends the last entries of a group again, as they were read, so that they stop keeping an old segment in use.
-    #[doc(hidden)]
-    pub fn rewrite(&mut self, mut records: &[u8], disk: &mut D) -> Result<(), WalError> {
+    pub fn rewrite(&mut self, mut records: &[u8], disk: &mut dyn Disk) -> Result<(), WalError> {
         // All must share one batch. The first entry replaces the later ones, so a crash between two batches would lose
         // those.
         let first = record::header(records);
@@ -261,7 +258,13 @@ impl<D: Disk> Wal<D> {
     // What every entry goes through
 
     /// Checks that the log accepts an entry record of `length` bytes at `index`, and makes space for it.
-    fn prepare_for_entry(&mut self, group: u32, index: u64, length: usize, disk: &mut D) -> Result<(), WalError> {
+    fn prepare_for_entry(
+        &mut self,
+        group: u32,
+        index: u64,
+        length: usize,
+        disk: &mut dyn Disk,
+    ) -> Result<(), WalError> {
         // A new group is known from here on, even if its entry is refused.
         let known = self.groups.entry(group).or_default();
         check_order(known, group, index)?;
@@ -339,7 +342,7 @@ impl<D: Disk> Wal<D> {
         group: u32,
         current_term: u64,
         voted_for: Option<u64>,
-        disk: &mut D,
+        disk: &mut dyn Disk,
     ) -> Result<Appended, WalError> {
         self.check_poison()?;
         self.make_space(SpaceNeeded { bytes: 0, hard_states: 1, purpose: Purpose::HardState }, disk)?;
@@ -361,7 +364,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// The log is full, or the WAL is poisoned.
-    pub fn append_mark(&mut self, disk: &mut D) -> Result<Appended, WalError> {
+    pub fn append_mark(&mut self, disk: &mut dyn Disk) -> Result<Appended, WalError> {
         self.check_poison()?;
 
         // A batch needs a record, so the mark is a *filler*: a record header that means nothing.
@@ -377,8 +380,7 @@ impl<D: Disk> Wal<D> {
     /// takes these records now. The caller then appends them in the usual way.
     ///
     /// They may use the whole reserve, like a snapshot mark. Call this only for records that free the oldest segment.
-    #[doc(hidden)]
-    pub fn make_space_to_shrink(&mut self, has_hard_state: bool, disk: &mut D) -> bool {
+    pub fn make_space_to_shrink(&mut self, has_hard_state: bool, disk: &mut dyn Disk) -> bool {
         // The append of the entry checks both, and must not fail after a promise.
         if self.poison.is_some() || self.backlog_bytes() > self.config.backlog_bytes_max {
             return false;
@@ -437,7 +439,6 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Whether a snapshot mark would be accepted now. It may use the whole reserve.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_room_for_snapshot_mark(&self) -> bool {
         if self.poison.is_some() {
@@ -479,7 +480,7 @@ impl<D: Disk> Wal<D> {
 
     /// Ensures that the open batch has the requested `space` and can still be closed. It tries the batch that is open,
     /// then a new batch, and then a new segment.
-    pub(crate) fn make_space(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
+    pub(crate) fn make_space(&mut self, space: SpaceNeeded, disk: &mut dyn Disk) -> Result<(), WalError> {
         if let Some(open) = &mut self.open {
             // Closing adds the second copies of the hard states, and must not fail. So they count from the start.
             let bytes = open.closing_bytes(space.bytes, space.hard_states);
@@ -509,7 +510,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Opens a batch of at least `blocks` at the *cursor*, the first unused block of the active segment.
-    fn open_batch(&mut self, blocks: u64, disk: &mut D) {
+    fn open_batch(&mut self, blocks: u64, disk: &mut dyn Disk) {
         assert!(self.open.is_none(), "the previous batch is still open");
         assert!(self.segment_submit_after < self.next_sequence, "a batch would wait for itself or a later one");
         let placement = self.placement_of_next_batch(blocks);
@@ -595,14 +596,14 @@ impl<D: Disk> Wal<D> {
     // Rolling to a new segment
 
     /// Seals the active segment early, and begins the next one with a durability mark. No batch may be open.
-    pub(crate) fn leave_segment(&mut self, disk: &mut D) -> Result<Appended, WalError> {
+    pub(crate) fn leave_segment(&mut self, disk: &mut dyn Disk) -> Result<Appended, WalError> {
         let space = SpaceNeeded { bytes: batch::HEADER_BYTES, hard_states: 0, purpose: Purpose::HardState };
         self.open_batch_in_new_segment(space, disk)?;
         self.append_mark(disk)
     }
 
     /// Rolls, and opens the first batch of the new segment with the requested `space`.
-    fn open_batch_in_new_segment(&mut self, space: SpaceNeeded, disk: &mut D) -> Result<(), WalError> {
+    fn open_batch_in_new_segment(&mut self, space: SpaceNeeded, disk: &mut dyn Disk) -> Result<(), WalError> {
         // Check the size first, so that a record that fits into no segment does not use up a free file.
         let blocks = self.blocks_of_new_batch(space, self.carried());
         if blocks + SEAL_BLOCKS > self.config.segment_blocks() {
@@ -618,7 +619,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Seals the active segment and begins the next. It fails with [`WalError::Full`] if no free file can be used.
-    fn roll(&mut self, disk: &mut D) -> Result<(), WalError> {
+    fn roll(&mut self, disk: &mut dyn Disk) -> Result<(), WalError> {
         assert!(self.open.is_none(), "the last batch before a seal is closed");
         debug_assert!(self.counts_are_right());
 
@@ -649,7 +650,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Ends the active segment with a closed batch that tells recovery where the log continues.
-    fn append_seal(&mut self, cursor: WriteCursor, next: NextSegment, disk: &mut D) {
+    fn append_seal(&mut self, cursor: WriteCursor, next: NextSegment, disk: &mut dyn Disk) {
         // `blocks_left` never offers the last block of a segment, so the seal always fits.
         assert!(cursor.next_block < self.config.segment_blocks(), "no block is left for the seal");
         let placement = BatchPlacement {

@@ -6,6 +6,7 @@
 
 use std::rc::Rc;
 
+use crate::buffer::Buffer;
 use crate::disk::Disk;
 use crate::read::packed::PACKED_BYTES_MAX;
 
@@ -14,20 +15,20 @@ const POOLED_MAX: usize = 8;
 
 /// The pool, and a guess of how large the next batch gets.
 #[derive(Debug)]
-pub(crate) struct Buffers<D: Disk> {
-    free: Vec<Rc<D::Buffer>>,
+pub(crate) struct Buffers {
+    free: Vec<Rc<Buffer>>,
     block_bytes: usize,
     /// Decaying maximum of recent batch lengths.
     expected_bytes: usize,
 }
 
-impl<D: Disk> Buffers<D> {
+impl Buffers {
     pub(crate) fn new(block_bytes: usize) -> Self {
         Self { free: Vec::with_capacity(POOLED_MAX), block_bytes, expected_bytes: block_bytes }
     }
 
     /// Returns a buffer for the expected batch size, capped at `bytes_max` but at least `bytes_min`.
-    pub(crate) fn take(&mut self, bytes_min: usize, bytes_max: usize, disk: &mut D) -> Rc<D::Buffer> {
+    pub(crate) fn take(&mut self, bytes_min: usize, bytes_max: usize, disk: &mut dyn Disk) -> Rc<Buffer> {
         let bytes = self.expected_bytes.min(bytes_max).max(bytes_min).next_multiple_of(self.block_bytes);
         let sizes = self.free.iter().map(|buffer| (**buffer).as_ref().len()).enumerate();
         if let Some((position, _)) = sizes.filter(|(_, size)| *size >= bytes).min_by_key(|(_, size)| *size) {
@@ -40,7 +41,7 @@ impl<D: Disk> Buffers<D> {
     }
 
     /// Takes back a buffer nobody else holds; a full pool keeps the larger ones.
-    pub(crate) fn give(&mut self, mut buffer: Rc<D::Buffer>) {
+    pub(crate) fn give(&mut self, mut buffer: Rc<Buffer>) {
         if Rc::get_mut(&mut buffer).is_none() {
             return;
         }
@@ -75,16 +76,16 @@ impl<D: Disk> Buffers<D> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disks::mem::{MemBuffer, MemDisk};
+    use crate::disks::mem::MemDisk;
 
     const BLOCK: usize = 512;
 
-    fn length(buffer: &Rc<MemBuffer>) -> usize {
+    fn length(buffer: &Rc<Buffer>) -> usize {
         (**buffer).as_ref().len()
     }
 
     /// A pool with buffers of the given sizes in blocks.
-    fn pool(disk: &mut MemDisk, blocks: &[usize]) -> Buffers<MemDisk> {
+    fn pool(disk: &mut MemDisk, blocks: &[usize]) -> Buffers {
         let mut buffers = Buffers::new(BLOCK);
         blocks.iter().for_each(|blocks| buffers.give(Rc::new(disk.allocate(blocks * BLOCK))));
         buffers

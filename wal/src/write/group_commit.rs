@@ -65,11 +65,11 @@ const SPARE_DURABLES_MAX: usize = 64;
 
 /// The completion of an operation that the host requested.
 #[derive(Debug)]
-pub enum Completed<B> {
+pub enum Completed {
     /// The reads of entries that shared one disk operation, oldest first.
     Reads(Vec<ReadDone>),
     /// An operation on a snapshot file.
-    Snapshot(SnapshotDone<B>),
+    Snapshot(SnapshotDone),
 }
 
 /// What a disk operation on the log was for.
@@ -91,7 +91,7 @@ enum Operation {
     Unknown,
 }
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     // Handing batches to the disk
 
     /// Submits waiting batches up to the limit of flushes in flight: closed batches first, then the open one. Returns
@@ -99,7 +99,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// # Errors
     /// The WAL is poisoned.
-    pub fn submit(&mut self, disk: &mut D) -> Result<usize, WalError> {
+    pub fn submit(&mut self, disk: &mut dyn Disk) -> Result<usize, WalError> {
         // Reads come before the check for poison, so that every read that was queued also ends.
         if let Some(read) = self.reader.start(self.config.block_bytes as u64, &mut self.tickets) {
             self.stats.reads += 1;
@@ -146,7 +146,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Submits the oldest waiting batch and returns `true`, unless its segment may not be written yet.
-    fn try_submit_next(&mut self, disk: &mut D) -> bool {
+    fn try_submit_next(&mut self, disk: &mut dyn Disk) -> bool {
         let sequence = self.submitted_sequence + 1;
         let position = self.position_of(sequence);
         let Some(batch) = self.batches.get_mut(position) else { return false };
@@ -179,7 +179,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Asks the disk to write and flush a batch whose header is finished.
-    fn write_batch(&mut self, position: usize, disk: &mut D) {
+    fn write_batch(&mut self, position: usize, disk: &mut dyn Disk) {
         let batch = &mut self.batches[position];
         let ticket = self.tickets.take();
         batch.ticket = Some(ticket);
@@ -201,10 +201,10 @@ impl<D: Disk> Wal<D> {
     /// snapshot file never returns this error.
     pub fn complete(
         &mut self,
-        completion: DiskCompletion<D::Buffer>,
+        completion: DiskCompletion,
         out: &mut Vec<Durable>,
-        disk: &mut D,
-    ) -> Result<Option<Completed<D::Buffer>>, WalError> {
+        disk: &mut dyn Disk,
+    ) -> Result<Option<Completed>, WalError> {
         let DiskCompletion { ticket, result } = completion;
 
         // Snapshot files are not part of the log. They track their own operations, and the host gets the result.
@@ -259,7 +259,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Handles the end of a batch's write and flush.
-    fn on_flush_done(&mut self, position: usize, result: Result<Done<D::Buffer>, DiskError>, out: &mut Vec<Durable>) {
+    fn on_flush_done(&mut self, position: usize, result: Result<Done, DiskError>, out: &mut Vec<Durable>) {
         let batch = &mut self.batches[position];
         let sequence = batch.closed.placement.sequence;
 
@@ -281,7 +281,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    fn on_creation_done(&mut self, file: FileNumber, result: Result<Done<D::Buffer>, DiskError>, disk: &mut D) {
+    fn on_creation_done(&mut self, file: FileNumber, result: Result<Done, DiskError>, disk: &mut dyn Disk) {
         self.segments.creating = None;
         match result {
             Ok(_) => {
@@ -293,7 +293,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    fn on_removal_done(&mut self, result: Result<Done<D::Buffer>, DiskError>) {
+    fn on_removal_done(&mut self, result: Result<Done, DiskError>) {
         self.segments.removing = None;
         match result {
             Ok(_) => {} // the log stopped counting the file when the removal began
@@ -302,7 +302,7 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    fn on_reach_done(&mut self, result: Result<Done<D::Buffer>, DiskError>) {
+    fn on_reach_done(&mut self, result: Result<Done, DiskError>) {
         self.reach.writing = None;
         match result {
             Ok(_) => {}
@@ -312,13 +312,13 @@ impl<D: Disk> Wal<D> {
         }
     }
 
-    fn on_scrub_read(&mut self, result: Result<Done<D::Buffer>, DiskError>) {
+    fn on_scrub_read(&mut self, result: Result<Done, DiskError>) {
         self.scrub.reading = None;
         self.scrub.read(&self.segments, result);
     }
 
     /// Returns the results of all reads of entries that shared the disk operation.
-    fn on_entries_read(&mut self, result: Result<Done<D::Buffer>, DiskError>) -> Vec<ReadDone> {
+    fn on_entries_read(&mut self, result: Result<Done, DiskError>) -> Vec<ReadDone> {
         let buffer = match result {
             Ok(Done::Read(buffer)) => Ok(buffer),
             // Only a faulty disk answers a read without bytes. The file and the sizes in this error are placeholders.
@@ -397,7 +397,6 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Frees the buffers that wait for their next batch.
-    #[doc(hidden)]
     pub fn free_spare_buffers(&mut self) {
         self.buffers.clear();
     }
@@ -406,7 +405,7 @@ impl<D: Disk> Wal<D> {
 
     /// Handles one tick: retries the operations that found the disk full, removes a surplus file, moves on from a
     /// damaged segment, and appends a durability mark if the log is idle.
-    pub fn tick(&mut self, disk: &mut D) {
+    pub fn tick(&mut self, disk: &mut dyn Disk) {
         // Count down the pause after a refused creation or removal first, so that the tick that ends it tries again.
         self.segments.tick();
         self.retry_refused_writes(disk);
@@ -425,7 +424,7 @@ impl<D: Disk> Wal<D> {
 
     /// Requests another segment file if fewer than `segments_ready` are free, or if none of them can be used. Files are
     /// made ahead of need, because each must be filled with zeros before a batch can go there.
-    pub(crate) fn make_segments(&mut self, disk: &mut D) {
+    pub(crate) fn make_segments(&mut self, disk: &mut dyn Disk) {
         if self.poison.is_some() || !self.segments.wants_file(&self.config) {
             return;
         }
@@ -443,13 +442,11 @@ impl<D: Disk> Wal<D> {
 
     /// Makes a write that finds no space wait for a later tick, instead of poisoning the WAL. The disk must never
     /// report [`DiskError::NoSpace`] for a separate flush, which may cover other writes.
-    #[doc(hidden)]
     pub fn repeat_refused_writes(&mut self) {
         self.repeats_refused = true;
     }
 
     /// Whether a batch waits for space on the disk. The disk is full then, not stalled.
-    #[doc(hidden)]
     #[must_use]
     pub fn waits_for_space(&self) -> bool {
         !self.refused.is_empty()
@@ -458,7 +455,7 @@ impl<D: Disk> Wal<D> {
     /// Writes the refused batches again. They keep their headers, whose checksums the next headers may hold already.
     ///
     /// Even a write into a preallocated file can need space, if the file shares its blocks with a copy.
-    fn retry_refused_writes(&mut self, disk: &mut D) {
+    fn retry_refused_writes(&mut self, disk: &mut dyn Disk) {
         if self.poison.is_some() {
             return;
         }
@@ -497,7 +494,7 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Appends a durability mark if the log is idle and wants one. The host's next turn submits the mark.
-    fn mark_when_idle(&mut self, disk: &mut D) {
+    fn mark_when_idle(&mut self, disk: &mut dyn Disk) {
         self.idle.on_tick(self.accepted_sequence(), self.durable_sequence);
         if !self.idle.is_idle() || !self.wants_mark() {
             return;

@@ -12,7 +12,7 @@ use crate::wal::Wal;
 /// The usual interval between two writes of the note while the log grows, in ticks.
 const NOTE_TICKS: u32 = 4;
 
-impl<D: Disk> Wal<D> {
+impl Wal {
     /// The sequence of the newest batch that has records. The durability marks after that batch are left out: if the
     /// note named one, recovery would treat damage to the mark as corruption.
     fn records_end(&self) -> u64 {
@@ -23,8 +23,7 @@ impl<D: Disk> Wal<D> {
     ///
     /// A write is due every `NOTE_TICKS` ticks, when the log has entered a new segment, and at once if `is_urgent`.
     /// `uncommitted` yields each group with the index of its first entry that is not known to be committed.
-    #[doc(hidden)]
-    pub fn note_reach(&mut self, is_urgent: bool, uncommitted: impl Iterator<Item = (u32, u64)>, disk: &mut D) {
+    pub fn note_reach(&mut self, is_urgent: bool, uncommitted: impl Iterator<Item = (u32, u64)>, disk: &mut dyn Disk) {
         let noted = self.reach.noted;
         let durable = self.durable_sequence;
         let end = self.records_end();
@@ -61,7 +60,6 @@ impl<D: Disk> Wal<D> {
     }
 
     /// Whether the note covers the log's newest batch with records, and no write of the note is in flight.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_reach_noted(&self) -> bool {
         self.reach.noted.sequence >= self.records_end() && self.reach.writing.is_none()
@@ -79,14 +77,14 @@ mod tests {
         WalConfig { segment_bytes: 8 << 20, ..WalConfig::default() }.validate(WalIdentity::default()).unwrap()
     }
 
-    fn append(wal: &mut Wal<MemDisk>, disk: &mut MemDisk, term: u64, index: u64) {
+    fn append(wal: &mut Wal, disk: &mut MemDisk, term: u64, index: u64) {
         wal.begin_entry(0, term, index, 0, disk).unwrap();
         wal.finish_entry(0);
         wal.submit(disk).unwrap();
     }
 
     /// A log with the entries 1 to 3 of group 0, each in a batch of its own.
-    fn log_of_three() -> (Wal<MemDisk>, MemDisk) {
+    fn log_of_three() -> (Wal, MemDisk) {
         let mut disk = MemDisk::new(&config(), 3);
         let mut wal = Wal::new(config(), disk.recover(&config()).unwrap(), &mut disk);
         for index in 1..=3 {

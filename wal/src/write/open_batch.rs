@@ -9,6 +9,7 @@
 use std::rc::Rc;
 
 use super::buffers::Buffers;
+use crate::buffer::Buffer;
 use crate::disk::{Disk, FileNumber};
 use crate::format::batch::{self, BatchHeader, FLAG_FIRST, HEADER_BYTES, VERSION};
 use crate::format::record::{
@@ -87,10 +88,10 @@ struct OpenEntry {
 
 /// The open batch.
 #[derive(Debug)]
-pub(crate) struct OpenBatch<D: Disk> {
+pub(crate) struct OpenBatch {
     pub(crate) placement: BatchPlacement,
     block_bytes: usize,
-    buffer: Rc<D::Buffer>,
+    buffer: Rc<Buffer>,
     used: usize,
     record_count: u32,
     /// Group and offset of each hard state.
@@ -101,28 +102,28 @@ pub(crate) struct OpenBatch<D: Disk> {
 
 /// Where the bytes of a closed batch are.
 #[derive(Debug)]
-pub(crate) enum BatchBytes<D: Disk> {
+pub(crate) enum BatchBytes {
     /// In the buffer in which the batch was built.
-    Buffer(Rc<D::Buffer>),
+    Buffer(Rc<Buffer>),
     /// Durable, and copied out of its buffer.
     Packed(Packed),
 }
 
 /// A batch that is complete except for its header.
 #[derive(Debug)]
-pub(crate) struct ClosedBatch<D: Disk> {
+pub(crate) struct ClosedBatch {
     pub(crate) placement: BatchPlacement,
     pub(crate) header: BatchHeader,
-    pub(crate) held: BatchBytes<D>,
+    pub(crate) held: BatchBytes,
     pub(crate) length: usize,
     pub(crate) durables: Vec<Durable>,
 }
 
-impl<D: Disk> OpenBatch<D> {
+impl OpenBatch {
     pub(crate) fn new(
         placement: BatchPlacement,
         block_bytes: usize,
-        buffer: Rc<D::Buffer>,
+        buffer: Rc<Buffer>,
         durables: Vec<Durable>,
     ) -> Self {
         assert!(durables.is_empty(), "what an earlier batch reported was taken");
@@ -156,7 +157,7 @@ impl<D: Disk> OpenBatch<D> {
     }
 
     /// Makes the buffer large enough to be closed at `bytes`.
-    pub(crate) fn ensure_capacity(&mut self, bytes: usize, buffers: &mut Buffers<D>, disk: &mut D) {
+    pub(crate) fn ensure_capacity(&mut self, bytes: usize, buffers: &mut Buffers, disk: &mut dyn Disk) {
         let capacity = (*self.buffer).as_ref().len();
         if bytes <= capacity {
             return;
@@ -164,13 +165,13 @@ impl<D: Disk> OpenBatch<D> {
         let bytes_max = self.placement.blocks_max as usize * self.block_bytes;
         assert!(self.used <= capacity && bytes <= bytes_max, "a batch grows beyond its {bytes_max} bytes");
         let mut larger = buffers.take(bytes.max((2 * capacity).min(bytes_max)), bytes_max, disk);
-        let target = D::bytes_mut(Rc::get_mut(&mut larger).expect("a pooled buffer is not shared"));
+        let target = Rc::get_mut(&mut larger).expect("a pooled buffer is not shared").bytes_mut();
         target[..self.used].copy_from_slice(&(*self.buffer).as_ref()[..self.used]);
         buffers.give(std::mem::replace(&mut self.buffer, larger));
     }
 
     fn bytes_mut(&mut self) -> &mut [u8] {
-        D::bytes_mut(Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared"))
+        Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared").bytes_mut()
     }
 
     /// Moves the end of the batch behind a record of `bytes` that was just written there.
@@ -302,7 +303,7 @@ impl<D: Disk> OpenBatch<D> {
 
     /// Closes the batch. The fields that depend on the time of submission are filled in by
     /// [`ClosedBatch::seal_header`].
-    pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch<D> {
+    pub(crate) fn close(mut self, identity: u32, live_segment: u64, flags: u16) -> ClosedBatch {
         assert!(self.open_entry.is_none(), "an entry was not finished");
         assert!(live_segment <= self.placement.segment_id, "a batch declares its own segment dead");
         self.push_copies();
@@ -310,7 +311,7 @@ impl<D: Disk> OpenBatch<D> {
         let length = used.next_multiple_of(self.block_bytes);
         assert!(length as u64 <= self.placement.blocks_max * self.block_bytes as u64, "a batch outgrew its blocks");
         self.bytes_mut()[used..length].fill(0);
-        D::trim(Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared"), length);
+        Rc::get_mut(&mut self.buffer).expect("the open batch's buffer is not shared").trim(length);
         let first = if self.placement.block == 0 { FLAG_FIRST } else { 0 };
         let header = BatchHeader {
             version: VERSION,
@@ -337,7 +338,7 @@ impl<D: Disk> OpenBatch<D> {
     }
 }
 
-impl<D: Disk> ClosedBatch<D> {
+impl ClosedBatch {
     /// Fills in the two fields that are known only at submission and writes the header; returns its checksum.
     pub(crate) fn seal_header(&mut self, durable_sequence: u64, previous_crc: u32) -> u32 {
         assert!(durable_sequence < self.header.sequence, "a batch calls itself durable");
@@ -345,7 +346,7 @@ impl<D: Disk> ClosedBatch<D> {
         self.header.previous_crc = previous_crc;
         let BatchBytes::Buffer(buffer) = &mut self.held else { unreachable!("what is packed was submitted") };
         let buffer = Rc::get_mut(buffer).expect("an unsubmitted batch's buffer is not shared");
-        self.header.header_crc = self.header.encode(D::bytes_mut(buffer));
+        self.header.header_crc = self.header.encode(buffer.bytes_mut());
         self.header.header_crc
     }
 
@@ -360,7 +361,7 @@ impl<D: Disk> ClosedBatch<D> {
     }
 
     /// The buffer, to be written.
-    pub(crate) fn buffer(&self) -> Rc<D::Buffer> {
+    pub(crate) fn buffer(&self) -> Rc<Buffer> {
         match &self.held {
             BatchBytes::Buffer(buffer) => Rc::clone(buffer),
             BatchBytes::Packed(_) => unreachable!("what is packed was submitted"),
@@ -368,7 +369,7 @@ impl<D: Disk> ClosedBatch<D> {
     }
 
     /// Copies the used bytes into `packs` and returns the freed buffer. A batch too large to pack keeps its buffer.
-    pub(crate) fn pack(&mut self, packs: &mut Packs) -> Option<Rc<D::Buffer>> {
+    pub(crate) fn pack(&mut self, packs: &mut Packs) -> Option<Rc<Buffer>> {
         let used = HEADER_BYTES + self.header.body_length as usize;
         let BatchBytes::Buffer(buffer) = &self.held else { return None };
         if !Packs::pays(used) {

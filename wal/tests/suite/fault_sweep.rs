@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_wal::mem::{MemBuffer, Survival};
+use ringraft_wal::mem::Survival;
 use ringraft_wal::{
     Completed, DiskError, DiskOperation, Done, ReadDone, ReadError, SnapshotDone, SnapshotMark, SnapshotName,
     WalConfig, WalError,
@@ -143,7 +143,7 @@ impl Host {
         }
     }
 
-    fn snapshot_done(&mut self, done: &SnapshotDone<MemBuffer>) {
+    fn snapshot_done(&mut self, done: &SnapshotDone) {
         if let Ok(Done::Read(bytes)) = &done.result {
             assert_eq!(bytes.as_ref(), piece(done.snapshot.index, 0));
         }
@@ -198,7 +198,7 @@ fn check_read(read: ReadDone) {
     }
 }
 
-fn kind_of(operation: &DiskOperation<MemBuffer>) -> &'static str {
+fn kind_of(operation: &DiskOperation) -> &'static str {
     match operation {
         DiskOperation::Write { .. } => "write",
         DiskOperation::Read { .. } => "read",

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::opening::OpenProgress;
 use ringraft_wal::{
     Completed, Durable, EntryBytes, ReadDone, RecoveryError, SnapshotDone, ValidConfig, Wal, WalConfig, WalIdentity,
@@ -39,12 +39,12 @@ fn config_of(identity: WalIdentity) -> ValidConfig {
 /// A small host: pumps completions until nothing is in flight.
 struct Host {
     disk: GlommioDisk,
-    wal: Wal<GlommioDisk>,
+    wal: Wal,
     completions: DiskCompletions,
     woken: Rc<Cell<u64>>,
     durables: Vec<Durable>,
     reads: Vec<ReadDone>,
-    snapshots: Vec<SnapshotDone<Buffer>>,
+    snapshots: Vec<SnapshotDone>,
 }
 
 impl Host {

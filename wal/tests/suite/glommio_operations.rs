@@ -6,8 +6,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::rc::Rc;
 
-use ringraft_wal::glommio::{Buffer, FlushMethod, GlommioDisk};
-use ringraft_wal::{Disk, DiskError, DiskOperation, Done, FileName, FileNumber, SnapshotName, Ticket, Wal, inspect};
+use ringraft_wal::glommio::{FlushMethod, GlommioDisk};
+use ringraft_wal::{
+    Buffer, Disk, DiskError, DiskOperation, Done, FileName, FileNumber, SnapshotName, Ticket, Wal, inspect,
+};
 
 use crate::common::files::{PAGE, names, next_completion, open, paged, run, salt_of, temp_dir};
 use crate::common::host::queue;
@@ -19,7 +21,7 @@ const TICKET: Ticket = Ticket(7);
 /// From this size on, a removed snapshot is kept as the spare part file.
 const LARGE: u64 = 8 << 20;
 
-type OperationResult = Result<Done<Buffer>, DiskError>;
+type OperationResult = Result<Done, DiskError>;
 
 /// Runs a test on the disk of a new directory with two segments.
 fn with_disk(test: impl AsyncFnOnce(&mut GlommioDisk, &Path)) {
@@ -31,14 +33,14 @@ fn with_disk(test: impl AsyncFnOnce(&mut GlommioDisk, &Path)) {
     });
 }
 
-async fn perform(disk: &mut GlommioDisk, operation: DiskOperation<Buffer>) -> OperationResult {
+async fn perform(disk: &mut GlommioDisk, operation: DiskOperation) -> OperationResult {
     disk.submit(operation);
     next_completion(disk).await.result
 }
 
 fn page(disk: &mut GlommioDisk, byte: u8) -> Rc<Buffer> {
     let mut buffer = disk.allocate(PAGE);
-    GlommioDisk::bytes_mut(&mut buffer).fill(byte);
+    buffer.bytes_mut().fill(byte);
     Rc::new(buffer)
 }
 
@@ -79,7 +81,7 @@ fn assert_snapshot(directory: &Path, index: u64, pages: usize) {
 }
 
 /// Appends a vote and an entry, and reclaims all earlier entries.
-fn append_round<D: Disk>(wal: &mut Wal<D>, disk: &mut D, index: u64) {
+fn append_round(wal: &mut Wal, disk: &mut dyn Disk, index: u64) {
     wal.append_hard_state(1, index, Some(2), disk).unwrap();
     wal.append_record(&Record::entry(1, index, index, index as usize * 777).encode(), disk).unwrap();
     wal.append_snapshot_mark(1, mark(1, index, false), disk).unwrap();

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use ringraft_wal::glommio::{Buffer, DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
+use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, OpenError, open};
 use ringraft_wal::{
     Completed, DiskError, Done, Durable, FileName, Recovered, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName,
     Ticket, ValidConfig, Wal, WalConfig, inspect,
@@ -32,7 +32,7 @@ fn config() -> ValidConfig {
 /// A small host that waits for each thing it asks for.
 struct Host {
     disk: GlommioDisk,
-    wal: Wal<GlommioDisk>,
+    wal: Wal,
     completions: DiskCompletions,
     durables: Vec<Durable>,
     recovered: Recovered,
@@ -48,7 +48,7 @@ impl Host {
     }
 
     /// Waits for an operation on a snapshot to complete.
-    async fn end(&mut self, begun: Result<Ticket, SnapshotError>) -> Result<Done<Buffer>, DiskError> {
+    async fn end(&mut self, begun: Result<Ticket, SnapshotError>) -> Result<Done, DiskError> {
         let ticket = begun.unwrap();
         loop {
             while let Some(completion) = self.completions.pop() {
@@ -62,12 +62,12 @@ impl Host {
         }
     }
 
-    async fn piece(&mut self, offset: u64, bytes: &[u8]) -> Result<Done<Buffer>, DiskError> {
+    async fn piece(&mut self, offset: u64, bytes: &[u8]) -> Result<Done, DiskError> {
         let begun = self.wal.write_snapshot(NAME, offset, bytes, &mut self.disk);
         self.end(begun).await
     }
 
-    async fn finish(&mut self) -> Result<Done<Buffer>, DiskError> {
+    async fn finish(&mut self) -> Result<Done, DiskError> {
         let begun = self.wal.finish_snapshot(NAME, &mut self.disk);
         self.end(begun).await
     }
@@ -80,7 +80,7 @@ impl Host {
         }
     }
 
-    async fn remove(&mut self, part: bool) -> Result<Done<Buffer>, DiskError> {
+    async fn remove(&mut self, part: bool) -> Result<Done, DiskError> {
         let begun = self.wal.remove_snapshot(NAME, part, &mut self.disk);
         self.end(begun).await
     }

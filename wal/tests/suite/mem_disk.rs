@@ -12,7 +12,7 @@ const SNAPSHOT: SnapshotName = SnapshotName { group: 1, index: 1 };
 
 fn write(disk: &mut MemDisk, offset: u64, length: usize, byte: u8) {
     let mut buffer = disk.allocate(length);
-    MemDisk::bytes_mut(&mut buffer).fill(byte);
+    buffer.bytes_mut().fill(byte);
     disk.submit(DiskOperation::Write {
         ticket: Ticket(byte.into()),
         file: FILE,

@@ -22,7 +22,7 @@ fn wide() -> Log {
 
 /// The offset and length of each read in flight.
 fn ranges(log: &Log) -> Vec<(u64, u64)> {
-    let range = |operation: &DiskOperation<_>| match operation {
+    let range = |operation: &DiskOperation| match operation {
         DiskOperation::Read { offset, length, .. } => Some((*offset, *length as u64)),
         _ => None,
     };

@@ -85,7 +85,7 @@ impl Model {
         }
     }
 
-    fn ended(&mut self, ticket: Ticket, result: &Result<Done<ringraft_wal::mem::MemBuffer>, DiskError>) {
+    fn ended(&mut self, ticket: Ticket, result: &Result<Done, DiskError>) {
         let position = self.doing.iter().position(|(known, ..)| *known == ticket).expect("it was begun");
         let (_, name, doing) = self.doing.remove(position);
         match (doing, result) {

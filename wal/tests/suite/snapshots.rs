@@ -1,6 +1,6 @@
 //! Snapshot files and marks in the writer: order, bounds, failures, and reclaiming over many segments.
 
-use ringraft_wal::mem::{MemBuffer, Survival};
+use ringraft_wal::mem::Survival;
 use ringraft_wal::snapshots::{OPERATIONS_MAX, PIECE_BYTES_MAX};
 use ringraft_wal::{
     Completed, DiskError, Done, EntryBytes, FileName, SnapshotDone, SnapshotError, SnapshotName, Ticket, WalError,
@@ -16,7 +16,7 @@ impl Log {
     }
 
     /// Completes all pending operations and returns the results of those on snapshots.
-    fn ends(&mut self) -> Vec<SnapshotDone<MemBuffer>> {
+    fn ends(&mut self) -> Vec<SnapshotDone> {
         let ended = self.disk.run(&mut self.wal, &mut self.durables).unwrap();
         let snapshot = |completed| match completed {
             Completed::Snapshot(done) => Some(done),
@@ -26,7 +26,7 @@ impl Log {
     }
 
     /// Ends the only pending operation with an error.
-    fn fails(&mut self, error: DiskError) -> SnapshotDone<MemBuffer> {
+    fn fails(&mut self, error: DiskError) -> SnapshotDone {
         let completion = self.disk.fail(0, error);
         match self.wal.complete(completion, &mut self.durables, &mut self.disk).unwrap() {
             Some(Completed::Snapshot(done)) => done,

@@ -372,7 +372,7 @@ fn attempts(log: &mut Log, ticks: u32) -> usize {
     let mut attempts = 0;
     for _ in 0..ticks {
         log.wal.tick(&mut log.disk);
-        let asked = |operation: &DiskOperation<_>| matches!(operation, DiskOperation::CreateSegment { .. });
+        let asked = |operation: &DiskOperation| matches!(operation, DiskOperation::CreateSegment { .. });
         attempts += log.disk.pending().iter().filter(|operation| asked(operation)).count();
         assert!(log.wal.stats().disk_full);
         log.disk.run(&mut log.wal, &mut log.durables).unwrap();

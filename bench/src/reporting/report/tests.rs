@@ -1,16 +1,13 @@
 //! Tests of the report: its fields, its arithmetic, its table.
 
-use std::collections::VecDeque;
-
 use clap::Parser;
+use ringraft_load::figures::median;
+use ringraft_load::nodes::{EventKind, RunEvent};
 
 use super::*;
-use crate::figures::median;
-use crate::load::workload::OperationKind;
 use crate::reporting::ended::{Ended, Recording};
-use crate::reporting::findings::{Findings, JudgedReport, JudgedSystem};
+use crate::reporting::table;
 use crate::reporting::unused_cores::LocalRun;
-use crate::watch::nodes::{EventKind, RunEvent};
 use crate::watch::system::DeviceCounters;
 
 #[derive(Parser)]
@@ -26,7 +23,7 @@ fn args(words: &[&str]) -> BenchArgs {
 fn round(achieved: u64, latency_ns: u64) -> MeasuredRound {
     let mut recorder = Recorder::new();
     for _ in 0..achieved {
-        recorder.success(OperationKind::Put, latency_ns, latency_ns / 2);
+        recorder.record(LoadKind::Put, Ok(latency_ns / 2), latency_ns);
     }
     let before = ResourceSample {
         server_cpu_us: Some(1_000),
@@ -45,11 +42,11 @@ fn round(achieved: u64, latency_ns: u64) -> MeasuredRound {
     let before = ResourceSample { device: Some(DeviceCounters::default()), ..before };
     let (samples, window_start_ns, window_ns) = (Vec::new(), 0, 1_000_000_000);
     let offered = achieved;
-    let (writes, interrupted) = (VecDeque::new(), false);
-    let outcome = Measurement { recorder, offered, achieved, samples, writes, window_start_ns, window_ns, interrupted };
+    let interrupted = false;
+    let outcome = Measurement { recorder, offered, achieved, samples, window_start_ns, window_ns, interrupted };
     let log_flushes = vec![BTreeMap::from([(1, 50)]), BTreeMap::from([(1, 50 + achieved / 4), (2, 9)])];
     let watched = Some(Watched { log_flushes, ..Watched::default() });
-    MeasuredRound { outcome, before: Some(before), after: Some(after), watched, traced: Vec::new() }
+    MeasuredRound { outcome, before: Some(before), after: Some(after), watched }
 }
 
 fn system(target: TargetName, rounds: &[MeasuredRound]) -> SystemReport {
@@ -60,7 +57,7 @@ fn system(target: TargetName, rounds: &[MeasuredRound]) -> SystemReport {
     let facts = TargetFacts { nodes: 3, groups: Some(1), connections: 8, ..TargetFacts::default() };
     let servers = [1, 2].map(|node| ServerProcess { pid: 0, node });
     let deployment = Deployment { servers: &servers, before_load: None };
-    system_report(target, &args(&["--closed"]), facts, deployment, rounds, &total)
+    of_system(target, &args(&["--closed"]), facts, deployment, rounds, &total)
 }
 
 fn report() -> BenchReport {
@@ -152,10 +149,9 @@ fn figures_are_what_was_measured() {
 
 #[test]
 fn no_ratio_of_rates_or_latencies_is_printed_if_the_generator_was_the_limit() {
-    let report = report();
-    let mut findings = Findings::default();
-    findings.generator.limit = Some("busy".to_owned());
-    let text = text_with(&report, &findings);
+    let mut report = report();
+    report.system.generator.limit = Some("busy".to_owned());
+    let text = table::format(&report);
     assert!(text.contains("ringraft / etcd:  server CPU 1.00x  (no ratio of rates or latencies"), "{text}");
 }
 
@@ -173,24 +169,19 @@ fn one_failure_anywhere_is_not_ok() {
 #[test]
 fn the_table_shows_both_systems_and_the_errors() {
     let mut first = round(1_000, 1_000_000);
-    first.outcome.recorder.failure(OperationKind::Put, ErrorKind::Overloaded, 1);
+    first.outcome.recorder.record(LoadKind::Put, Err(ErrorKind::Overloaded), 1);
     let mut report = report();
     report.system = system(TargetName::Ringraft, &[first]);
-    let text = crate::reporting::table::format(&report);
+    let text = table::format(&report);
     let nodes = "ringraft: per op, node 1: 6.00 us CPU, 0.25 flushes; node 2: 2.00 us CPU";
     for word in ["ringraft", "etcd", "achieved", "p99", "overloaded", "CPU", nodes] {
         assert!(text.contains(word), "{word} is missing:\n{text}");
     }
 }
 
-/// The text of a report with these findings.
-fn text_with(report: &BenchReport, findings: &Findings) -> String {
-    crate::reporting::table::format_judged(&JudgedReport::new(report, |_| findings))
-}
-
 #[test]
 fn a_report_ends_with_rate_percentiles_and_verdict() {
-    let text = text_with(&report(), &Findings::default());
+    let text = table::format(&report());
     let last_screen: Vec<&str> = text.lines().rev().take(24).collect();
     for row in ["achieved ops/s", "latency p50", "latency max"] {
         assert!(last_screen.iter().any(|line| line.contains(row)), "{row} has scrolled away:\n{text}");
@@ -202,7 +193,8 @@ fn a_rate_beyond_the_system_names_the_flags_that_measure_it() {
     let mut report = report();
     report.system = SystemReport { mode: "open", achieved_ops_s: 500.0, duration_s: 10.0, ..report.system };
     for (asked_ops_s, is_advised) in [(500, false), (900, true)] {
-        let text = text_with(&report, &Findings { asked_ops_s: Some(asked_ops_s), ..Findings::default() });
+        report.system.asked_ops_s = Some(asked_ops_s);
+        let text = table::format(&report);
         assert_eq!(text.contains("--closed") && text.contains("sweep --search"), is_advised, "{text}");
     }
 }
@@ -212,8 +204,8 @@ fn a_late_stall_is_no_overload() {
     let mut report = report();
     report.system = SystemReport { mode: "open", achieved_ops_s: 500.0, duration_s: 10.0, ..report.system };
 
-    let findings = Findings { asked_ops_s: Some(900), keeps_up_outside_stalls: true, ..Findings::default() };
-    let text = text_with(&report, &findings);
+    report.system = SystemReport { asked_ops_s: Some(900), keeps_up_outside_stalls: true, ..report.system };
+    let text = table::format(&report);
     assert!(text.contains("ringraft kept up with 900 ops/s except while it stalled"), "{text}");
     assert!(!text.contains("did not keep up") && !text.contains("sweep --search"), "{text}");
 }
@@ -222,14 +214,14 @@ fn a_late_stall_is_no_overload() {
 fn unused_cores_are_named_before_the_verdict_and_in_json() {
     let mut report = report();
     report.host.processors = 32;
-    let mut recordings: Vec<Recording> = (0..=report.rivals.len()).map(|_| Recording::default()).collect();
-    recordings[0].findings.generator.threads = 1;
-    let (devices, conditions, samples) = Default::default();
-    let mut ended = Ended { report, recordings, keys_written: 0, devices, conditions, samples, window_start_ns: 0 };
+    let recordings: Vec<Recording> = (0..=report.rivals.len()).map(|_| Recording::default()).collect();
+    report.system.generator.threads = 1;
+    let (conditions, samples) = Default::default();
+    let mut ended = Ended { report, recordings, keys_written: 0, conditions, samples, window_start_ns: 0 };
 
     ended.name_unused_cores(LocalRun { nodes: 3, shards: 1, groups: None, has_default_rate: true });
 
-    let text = text_with(&ended.report, &ended.recordings[0].findings);
+    let text = table::format(&ended.report);
     let advice = text.lines().nth_back(1).unwrap().strip_prefix("ringraft: ").unwrap();
     assert!(advice.contains("28 of 32 cores") && advice.contains("--shards 8"), "{text}");
     assert_eq!(ended.figures()["unused_cores"], advice);
@@ -238,9 +230,10 @@ fn unused_cores_are_named_before_the_verdict_and_in_json() {
 #[test]
 fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
     let zeroing = |at_s: u64| RunEvent::new(at_s * 1_000_000_000, 0, EventKind::Background, "zeroing".to_owned());
-    let mut findings = Findings { stalls_s: vec![[6.9, 7.4]], ..Findings::default() };
-    findings.events.listed = [1, 3, 5, 7].map(zeroing).into();
-    let text = text_with(&report(), &findings);
+    let mut report = report();
+    report.system.stalls_s = vec![[6.9, 7.4]];
+    report.system.events.listed = [1, 3, 5, 7].map(zeroing).into();
+    let text = table::format(&report);
     let lines: Vec<&str> =
         text.lines().filter(|line| line.starts_with("ringraft") && line.contains("zeroing")).collect();
     assert_eq!(lines, ["ringraft: at 7.0 s zeroing", "ringraft: events: 3 x zeroing"]);
@@ -249,11 +242,12 @@ fn repeated_events_are_merged_unless_they_fall_in_a_stall() {
 #[test]
 fn an_election_keeps_its_line_among_many_events() {
     let event = |kind, text: &str| RunEvent::new(7_000_000_000, 0, kind, text.to_owned());
-    let mut findings = Findings { stalls_s: vec![[6.9, 7.4]], ..Findings::default() };
-    findings.events.listed = vec![event(EventKind::Background, "zeroing"); 9];
-    findings.events.listed.push(event(EventKind::Election, "node 2 leads group 0"));
+    let mut report = report();
+    report.system.stalls_s = vec![[6.9, 7.4]];
+    report.system.events.listed = vec![event(EventKind::Background, "zeroing"); 9];
+    report.system.events.listed.push(event(EventKind::Election, "node 2 leads group 0"));
 
-    let text = text_with(&report(), &findings);
+    let text = table::format(&report);
     assert!(text.contains("at 7.0 s node 2 leads group 0\nringraft: events: 9 x zeroing"), "{text}");
 }
 
@@ -265,13 +259,13 @@ fn random_arrivals_are_judged_by_the_operations_that_were_due() {
     for (drawn_ops_s, answered, is_reached) in
         [(9_000.0, 9_000.0, true), (9_990.0, 9_990.0, true), (9_990.0, 9_000.0, false)]
     {
-        let report = SystemReport { offered_ops_s: answered, achieved_ops_s: answered, ..calm.clone() };
-        let mut findings =
-            Findings { asked_ops_s: Some(10_000), drawn_ops_s: Some(drawn_ops_s), ..Findings::default() };
-        findings.conclude(&report, &Recorder::new());
+        let mut report = SystemReport { offered_ops_s: answered, achieved_ops_s: answered, ..calm.clone() };
+        report.asked_ops_s = Some(10_000);
+        report.drawn_ops_s = Some(drawn_ops_s);
+        report.conclude(&Recorder::new());
 
-        let (is_good, verdict) = JudgedSystem { report: &report, findings: &findings }.goal();
-        assert_eq!((is_good, findings.goal_reached), (is_reached, is_reached), "{verdict}");
+        let (is_good, verdict) = report.goal();
+        assert_eq!((is_good, report.goal_reached), (is_reached, is_reached), "{verdict}");
     }
 }
 
@@ -284,13 +278,12 @@ fn medians() {
 
 #[test]
 fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
-    use crate::load::team::GeneratorReport;
     let limit = |system: &SystemReport, cpu_percent, core_wait_percent, collector_wait_percent| {
         let generator =
             GeneratorReport { cpu_percent, core_wait_percent, collector_wait_percent, ..Default::default() };
-        let mut findings = Findings { generator, ..Findings::default() };
-        findings.conclude(system, &Recorder::new());
-        findings.generator.limit.unwrap_or_default()
+        let mut system = SystemReport { generator, ..system.clone() };
+        system.conclude(&Recorder::new());
+        system.generator.limit.unwrap_or_default()
     };
     let closed = system(TargetName::Ringraft, &[round(1_000, 400_000)]);
     assert_eq!(limit(&closed, 50.0, 20.0, 0.0), "");
@@ -304,9 +297,7 @@ fn the_generator_is_the_limit_if_it_is_busy_and_behind() {
 
 #[test]
 fn a_run_is_judged_by_what_was_asked_for() {
-    let judged = |asked_ops_s, report: &SystemReport| {
-        JudgedSystem { report, findings: &Findings { asked_ops_s, ..Findings::default() } }.goal()
-    };
+    let judged = |asked_ops_s, report: &SystemReport| SystemReport { asked_ops_s, ..report.clone() }.goal();
     let closed = system(TargetName::Ringraft, &[round(500, 20_000_000)]);
     let open = SystemReport { mode: "open", ..closed.clone() };
     assert_eq!(judged(Some(500), &open), (true, "ringraft kept up with 500 ops/s: p99 20.00 ms".to_owned()));

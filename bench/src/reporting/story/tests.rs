@@ -4,16 +4,16 @@
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+use ringraft_load::figures::LatencyPercentiles;
+use ringraft_load::ledger::{Delay, Ledger};
+use ringraft_load::recorder::Recorder;
+use ringraft_load::targets::TargetFacts;
+use ringraft_load::timeline::{INTERVALS_MAX, Timeline, placed, placed_stalls};
+use ringraft_load::workload::LoadKind;
 
 use super::*;
-use crate::figures::LatencyPercentiles;
-use crate::load::arguments::{BenchArgs, TargetName};
-use crate::load::recorder::Recorder;
-use crate::load::timeline::{INTERVALS_MAX, Timeline, placed, placed_stalls};
-use crate::load::workload::LoadKind;
+use crate::flags::{BenchArgs, TargetName};
 use crate::reporting::report::{Deployment, of_system};
-use crate::targets::TargetFacts;
-use crate::watch::ledger::{Delay, Ledger};
 
 const MS: u64 = 1_000_000;
 
@@ -150,7 +150,7 @@ const MEASURED: [(Suspect, &str); 6] = [
 #[test]
 fn a_calm_run_has_no_story_whatever_the_machine_did() {
     let story = MadeUp { delays: vec![lost(Suspect::Steal, 60, 0..4_000)], ..MadeUp::default() }.story();
-    assert!(story.sentences.is_empty() && story.stalls_s.is_empty() && story.of_tail.is_none());
+    assert!(story.sentences.is_empty() && story.stalls_s.is_empty() && story.disturbances.is_empty());
     assert_eq!(story.causes, []);
 }
 
@@ -166,7 +166,7 @@ fn a_dead_leader_comes_first_however_coarse_the_intervals_are() {
         let delays = vec![lost(Suspect::Steal, 20, 1_000..9_000)];
         let run = MadeUp { delays, intervals_max, ..MadeUp::paused(7_100..8_500, &events) };
         run.says("node 1 went silent at 7.1 s, and node 2 took over at 8.5 s: ", "operations waited up to 1.40 s");
-        assert!(run.story().of_tail.unwrap().ends_with("comes from the stalls"));
+        assert!(!run.story().sentences.concat().contains("p99"), "the stall explains the tail");
         assert_eq!(run.named(), [Suspect::SilentNode].into());
     }
 }
@@ -278,7 +278,8 @@ fn a_large_cause_at_the_same_time_is_named() {
     for (suspect, clause) in MEASURED {
         let run = MadeUp::delayed(3_000..3_500, &[lost(suspect, 90, 3_000..3_500)]);
         run.says("answers stalled from 3.0 s to 3.5 s", &format!("while {clause}"));
-        assert!(run.story().of_tail.unwrap().ends_with(clause));
+        let of_tail = run.story().causes.into_iter().filter(|cause| cause.wait_s.is_none());
+        assert_eq!(Vec::from_iter(of_tail.map(|cause| cause.cause)), [suspect]);
 
         let is_of_machine = matches!(suspect, Suspect::Steal | Suspect::Cores | Suspect::BareDisk);
         assert_eq!(run.story().disturbances, Vec::from_iter(is_of_machine.then_some(clause)));

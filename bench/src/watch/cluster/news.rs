@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::watch::nodes::{EventKind, NodeNews};
-use ringraft_net::internal::{ReplicaReport, ShardReport};
+use ringraft_load::nodes::{EventKind, NodeNews};
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 /// A node is silent if an answer takes this much longer than its fastest.
@@ -112,7 +112,14 @@ impl News {
         }
         let is_first = self.epoch.replace(topology.epoch).is_none();
         self.shards = topology.shards.into();
-        let members = |text| NodeNews::Event { at_ns, kind: EventKind::Members, text };
+        let members = |text| NodeNews::Event {
+            at_ns,
+            length_ns: 0,
+            node: None,
+            kind: EventKind::Members,
+            text,
+            led_before: Vec::new(),
+        };
         let mut before = std::mem::take(&mut self.nodes);
         for id in topology.nodes.iter().map(|node| node.node) {
             let known = before.remove(&id);
@@ -221,7 +228,7 @@ impl News {
         for ((node, text), (at_ns, end_ns)) in self.tasks.extract_if(.., |_, (_, end_ns)| now_ns >= *end_ns + QUIET_NS)
         {
             let length_ns = end_ns.saturating_sub(at_ns);
-            self.ready.push(NodeNews::OfNode { at_ns, length_ns, node, kind: EventKind::Background, text });
+            self.ready.push(NodeNews::of_node(at_ns, length_ns, node, EventKind::Background, text));
         }
         std::mem::take(&mut self.ready)
     }
@@ -276,16 +283,12 @@ impl WatchedGroup {
 fn of_node(span_ns: Range<u64>, node: u64, kind: EventKind, text: String, led_before: Vec<u64>) -> NodeNews {
     let at_ns = span_ns.start;
     let length_ns = span_ns.end - span_ns.start;
-    if led_before.is_empty() {
-        NodeNews::OfNode { at_ns, length_ns, node, kind, text }
-    } else {
-        NodeNews::OfLeaders { at_ns, length_ns, node, kind, text, led_before }
-    }
+    NodeNews::Event { at_ns, length_ns, node: Some(node), kind, text, led_before }
 }
 
 #[cfg(test)]
 mod tests {
-    use ringraft_net::internal::WalReport;
+    use ringraft_net::status_report::WalReport;
     use ringraft_net::wire::NodeInfo;
 
     use super::*;
@@ -317,9 +320,7 @@ mod tests {
 
     fn events(news: Vec<NodeNews>) -> Vec<String> {
         let shown = |news| match news {
-            NodeNews::Event { at_ns, text, .. }
-            | NodeNews::OfNode { at_ns, text, .. }
-            | NodeNews::OfLeaders { at_ns, text, .. } => Some(format!("{}: {text}", at_ns / MS)),
+            NodeNews::Event { at_ns, text, .. } => Some(format!("{}: {text}", at_ns / MS)),
             _ => None,
         };
         news.into_iter().filter_map(shown).collect()
@@ -359,7 +360,9 @@ mod tests {
         }
 
         let concerning_leaders = news.take_ready(3_000 * MS).into_iter().filter_map(|news| match news {
-            NodeNews::OfLeaders { text, led_before, .. } => Some(format!("{text}: {led_before:?}")),
+            NodeNews::Event { text, led_before, .. } if !led_before.is_empty() => {
+                Some(format!("{text}: {led_before:?}"))
+            }
             _ => None,
         });
         let expected = ["node 1 did not answer for 800 ms: [1]", "node 2 leads group 0: [1]"];

@@ -16,10 +16,10 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use crate::clock::{Clock, MonotonicClock};
 use ringraft_client::blocking::ShardConnection;
-use ringraft_net::internal::ShardReport;
+use ringraft_load::clock::{Clock, MonotonicClock};
 use ringraft_net::limits::ENTRY_TIMES_MAX;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::{AdminReply, AdminRequest, EntryTimes, Topology, Welcome};
 

@@ -22,11 +22,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 
-use ringraft_net::internal::ShardReport;
+use ringraft_load::figures::time;
+use ringraft_load::nodes::{EventKind, NodeNews};
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::EntryTimes;
-
-use crate::figures::time;
-use crate::watch::nodes::{EventKind, NodeNews};
 
 const MS: u64 = 1_000_000;
 /// This much of a commit is usual, and never counts. It is half of the p99 that needs an explanation.
@@ -237,7 +236,7 @@ impl SlowSteps {
                 Finding::LinkDelay => NodeNews::LinkDelay { at_ns, length_ns, node },
                 Finding::SlowFlush => {
                     let text = format!("a flush of node {node} was overdue for {}", time(length_ns as f64 / 1e3));
-                    NodeNews::OfNode { at_ns, length_ns, node, kind: EventKind::SlowFlush, text }
+                    NodeNews::of_node(at_ns, length_ns, node, EventKind::SlowFlush, text)
                 }
             });
         }
@@ -302,7 +301,7 @@ mod tests {
             let (name, length_ns) = match news {
                 NodeNews::DiskDelay { node, length_ns, .. } => (format!("disk {node}"), length_ns),
                 NodeNews::LinkDelay { node, length_ns, .. } => (format!("link {node}"), length_ns),
-                NodeNews::OfNode { node, length_ns, .. } => (format!("event {node}"), length_ns),
+                NodeNews::Event { node: Some(node), length_ns, .. } => (format!("event {node}"), length_ns),
                 other => panic!("{other:?}"),
             };
             *sums_ms.entry(name).or_default() += length_ns / MS;
@@ -394,7 +393,7 @@ mod tests {
             for news in steps.take_ready(u64::MAX) {
                 let (NodeNews::DiskDelay { at_ns, length_ns, .. }
                 | NodeNews::LinkDelay { at_ns, length_ns, .. }
-                | NodeNews::OfNode { at_ns, length_ns, .. }) = news
+                | NodeNews::Event { at_ns, length_ns, .. }) = news
                 else {
                     panic!("{news:?}");
                 };

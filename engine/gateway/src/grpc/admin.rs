@@ -3,15 +3,14 @@
 //! Invariant: a change is answered once committed; a refusal becomes an error with the cluster's own message.
 
 use ringraft_access::ClusterRight;
-use ringraft_net::internal::{AdminCommand, shard_addresses};
-use ringraft_net::wire::{AdminReply, AdminRequest};
+use ringraft_net::wire::{AdminCommand, AdminReply, AdminRequest, shard_addresses};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::call::CallContext;
 use super::cluster::{self, TopologyDocument, TopologyNode};
-use super::generated::admin::admin_service_server::AdminService;
-use super::generated::admin::{
+use super::proto::admin::admin_service_server::AdminService;
+use super::proto::admin::{
     AddNodeRequest, ChangeResponse, GetClusterStatusRequest, GetClusterStatusResponse, GetNodeInfoRequest,
     GetNodeInfoResponse, JoinRequest, JoinResponse, RemoveNodeRequest, ReplaceNodeRequest, TakeSnapshotRequest,
     TakeSnapshotResponse, TransferLeadershipRequest, TransferLeadershipResponse,
@@ -114,7 +113,7 @@ impl AdminService for AdminApi {
             change.warning,
             JoinResponse {
                 id,
-                cluster_id: ringraft_net::hex(&info.cluster),
+                cluster_id: hex::encode(info.cluster),
                 epoch: change.topology.epoch,
                 shared_settings: change.shared.into_iter().collect(),
                 nodes: change.topology.nodes.into_iter().map(TopologyNode::into_status).collect(),

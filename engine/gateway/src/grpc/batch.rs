@@ -14,7 +14,7 @@ use tonic::Status;
 
 use super::ANSWER_BYTES_MAX;
 use super::call::{CallContext, Freshness, unexpected, version};
-use super::generated::kv::{
+use super::proto::kv::{
     DeleteResponse, GetResponse, ItemError, KeyValue, Position, PutResponse, delete_batch_response, get_batch_response,
     put_batch_response,
 };
@@ -163,7 +163,7 @@ fn strange(result: &OperationResult) -> ItemError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::grpc::generated::kv::GetBatchResponse;
+    use crate::grpc::proto::kv::GetBatchResponse;
 
     #[test]
     fn values_that_stock_clients_would_not_take_are_reported_as_errors() {

@@ -11,7 +11,7 @@ use tonic::Status;
 use tonic::metadata::MetadataMap;
 
 use super::deadline;
-use super::generated::kv;
+use super::proto::kv;
 use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 use crate::state::GatewayState;

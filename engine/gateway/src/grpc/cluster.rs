@@ -10,14 +10,14 @@ use serde::Deserialize;
 use tokio::task::JoinSet;
 use tonic::Status;
 
-use super::generated::admin::{
+use super::proto::admin::{
     GetClusterStatusResponse, GetNodeInfoResponse, GroupStatus, NodeStatus, ReplicaStatus, ReplicationProgress, Role,
 };
 use super::status::{self, Problem};
 use crate::errors::{Code, Failure};
 use crate::operator::Operator;
 use crate::state::GatewayState;
-use crate::view::{ReplicaView, ShardReport};
+use crate::view::{ReplicaReport, ShardReport};
 
 /// The fields of the topology document (`engine/src/topology`) that are needed here.
 #[derive(Debug, Deserialize)]
@@ -59,7 +59,7 @@ pub(super) async fn node_info(state: &GatewayState) -> Result<GetNodeInfoRespons
     Ok(GetNodeInfoResponse {
         id: view.node,
         version: String::from(env!("CARGO_PKG_VERSION")),
-        cluster_id: ringraft_net::hex(&info.cluster),
+        cluster_id: hex::encode(info.cluster),
         role: first.role,
         current_term: view.term(0),
         leader_id: view.leader(0).unwrap_or(0),
@@ -101,11 +101,11 @@ pub(super) async fn status(state: &GatewayState) -> Result<GetClusterStatusRespo
             status.grpc_address = view.grpc_address;
         }
         for replica in view.groups {
-            replicas.entry(replica.group).or_default().push(replica_status(node, &replica.into()));
+            replicas.entry(replica.group).or_default().push(replica_status(node, &replica));
         }
     }
     Ok(GetClusterStatusResponse {
-        cluster_id: ringraft_net::hex(&info.cluster),
+        cluster_id: hex::encode(info.cluster),
         epoch: topology.epoch,
         live_nodes: nodes.values().filter(|node| node.live).count() as u32,
         total_nodes: nodes.len() as u32,
@@ -132,7 +132,7 @@ fn group_status(group: u32, mut replicas: Vec<ReplicaStatus>) -> GroupStatus {
     GroupStatus { group, leader_id, current_term, commit_index, replicas }
 }
 
-fn replica_status(node: u64, replica: &ReplicaView) -> ReplicaStatus {
+fn replica_status(node: u64, replica: &ReplicaReport) -> ReplicaStatus {
     let progress = replica.followers.iter().map(|follower| ReplicationProgress {
         node: follower.node,
         match_index: follower.match_index,
@@ -153,7 +153,7 @@ fn replica_status(node: u64, replica: &ReplicaView) -> ReplicaStatus {
     }
 }
 
-fn role_of(node: u64, replica: &ReplicaView) -> Role {
+fn role_of(node: u64, replica: &ReplicaReport) -> Role {
     match replica.role.as_str() {
         "leader" => Role::Leader,
         "candidate" => Role::Candidate,
@@ -168,7 +168,7 @@ fn role_of(node: u64, replica: &ReplicaView) -> Role {
 mod tests {
     use super::*;
 
-    fn replica(role: &str, term: u64) -> ReplicaView {
+    fn replica(role: &str, term: u64) -> ReplicaReport {
         let text = format!(
             r#"{{"group":3,"role":"{role}","term":{term},"leader":null,"serving":true,"commit_index":8,"last_applied":7,
             "last_index":9,"keys":1,"voters":[1,2],"learners":[4],"snapshot_index":0,

@@ -5,8 +5,8 @@ use ringraft_net::wire::{Operation, OperationResult};
 use tonic::Status;
 
 use super::call::{CallContext, Freshness, unexpected, version};
-use super::generated::kv::reply::Kind;
-use super::generated::kv::{Check, Command, ExecuteRequest, ExecuteResponse, Replies, Reply};
+use super::proto::kv::reply::Kind;
+use super::proto::kv::{Check, Command, ExecuteRequest, ExecuteResponse, Replies, Reply};
 use super::status;
 use crate::commands::command;
 

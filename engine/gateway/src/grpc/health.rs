@@ -15,7 +15,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_server::Health;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
-use super::generated::{admin, kv};
+use super::proto::{admin, kv};
 use crate::state::GatewayState;
 
 /// Polling interval for health watches.

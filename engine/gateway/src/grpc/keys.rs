@@ -20,8 +20,8 @@ use tonic::metadata::{GRPC_CONTENT_TYPE, MetadataMap};
 use tower::Service;
 
 use super::call::CallContext;
-use super::generated::kv::kv_service_server::KvServiceServer;
 use super::kv::{self, KvApi};
+use super::proto::kv::kv_service_server::KvServiceServer;
 use super::{ANSWER_BYTES_MAX, status};
 use crate::auth::callers::RequestSource;
 use crate::limits::answers::{Handling, Lane};

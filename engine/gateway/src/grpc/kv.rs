@@ -10,9 +10,9 @@ use tonic::{Request, Response, Status};
 use super::batch;
 use super::call::{CallContext, Freshness, unexpected, version};
 use super::execute;
-use super::generated::kv::compare_and_set_request::Expected;
-use super::generated::kv::kv_service_server::KvService;
-use super::generated::kv::{
+use super::proto::kv::compare_and_set_request::Expected;
+use super::proto::kv::kv_service_server::KvService;
+use super::proto::kv::{
     CompareAndSetRequest, CompareAndSetResponse, DeleteBatchRequest, DeleteBatchResponse, DeleteRequest,
     DeleteResponse, ExecuteRequest, ExecuteResponse, GetBatchRequest, GetBatchResponse, GetRequest, GetResponse,
     Position, PutBatchRequest, PutBatchResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, WatchRequest,

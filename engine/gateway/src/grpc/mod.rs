@@ -1,7 +1,7 @@
 //! gRPC: the key-value, admin, health and reflection services, as routes that are merged with the HTTP routes.
 //!
 //! ```text
-//!   proto/*.proto ──generated─▶ generated::{kv, admin}: messages and service traits
+//!   proto/*.proto ──generated─▶ proto::{kv, admin}: messages and service traits
 //!   call ──▶ kv.rs, batch.rs, watch.rs, admin.rs ──▶ State ──▶ answer, or status.rs: code and details
 //! ```
 //!
@@ -17,10 +17,10 @@ mod cluster;
 pub(crate) mod codec;
 mod deadline;
 mod execute;
-pub(crate) mod generated;
 mod health;
 pub(crate) mod keys;
 mod kv;
+pub mod proto;
 mod range;
 pub(crate) mod status;
 mod watch;
@@ -32,10 +32,9 @@ use tonic::server::NamedService;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_reflection::server::Builder as ReflectionBuilder;
 
-use self::generated::admin::admin_service_server::AdminServiceServer;
 use self::health::HealthService;
 use self::keys::KeyCalls;
-pub use crate::compat::proto;
+use self::proto::admin::admin_service_server::AdminServiceServer;
 use crate::limits::answers::bounded;
 use crate::state::GatewayState;
 
@@ -87,6 +86,6 @@ mod tests {
     #[test]
     fn the_path_of_keys_is_that_of_the_service() {
         assert!(keys::ROUTE.starts_with(keys::PREFIX));
-        assert_eq!(keys::PREFIX, format!("/{}/", generated::kv::kv_service_server::SERVICE_NAME));
+        assert_eq!(keys::PREFIX, format!("/{}/", proto::kv::kv_service_server::SERVICE_NAME));
     }
 }

@@ -10,7 +10,7 @@ use tonic::Status;
 
 use super::ANSWER_BYTES_MAX;
 use super::call::{CallContext, Freshness};
-use super::generated::kv::{Item, RangeRequest, RangeResponse};
+use super::proto::kv::{Item, RangeRequest, RangeResponse};
 use super::status::{self, Problem};
 
 /// Space reserved in a page for the cursor of the next page.

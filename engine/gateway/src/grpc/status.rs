@@ -195,8 +195,8 @@ mod tests {
 
     #[test]
     fn the_leader_is_reported_where_known() {
-        let node = crate::view::NodeView { node: 2, http_address: "h:1".into(), ..Default::default() };
-        let elsewhere = crate::view::ElsewhereView { group: 5, leader: 2, term: 1 };
+        let node = crate::view::PeerNodeReport { node: 2, http_address: "h:1".into(), ..Default::default() };
+        let elsewhere = crate::view::ElsewhereReport { group: 5, leader: 2, term: 1 };
         let view =
             ClusterView { nodes: [(2, node)].into(), elsewhere: [(5, elsewhere)].into(), ..ClusterView::default() };
         let status = Status::from(Problem::from(ClientError::OutcomeUnknown).in_group(5, Some(&view)));

@@ -8,8 +8,8 @@ use tokio_stream::Stream;
 use tonic::Status;
 
 use super::call::CallContext;
-use super::generated::kv::watch_response;
-use super::generated::kv::{Complete, Event, GroupIndex, Reset, WatchRequest, WatchResponse};
+use super::proto::kv::watch_response;
+use super::proto::kv::{Complete, Event, GroupIndex, Reset, WatchRequest, WatchResponse};
 use super::status::{self, Problem};
 use crate::watching::{self, WatchStart, WatchUpdate};
 

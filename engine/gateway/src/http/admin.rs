@@ -9,8 +9,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::http::{Request, StatusCode, Uri};
 use ringraft_access::ClusterRight;
-use ringraft_net::internal::{AdminCommand, shard_addresses};
-use ringraft_net::wire::{AdminReply, AdminRequest};
+use ringraft_net::wire::{AdminCommand, AdminReply, AdminRequest, shard_addresses};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -21,7 +21,7 @@ use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::readiness;
 use crate::state::GatewayState;
-use crate::view::{ClusterView, FollowerView, ReplicaView, ShardReport};
+use crate::view::{ClusterView, FollowerReport, ReplicaReport, ShardReport};
 
 /// The group that includes every node. It represents the cluster in fields that assume a single group.
 const FIRST_GROUP: u32 = 0;
@@ -102,8 +102,8 @@ fn group_row(view: &ClusterView, group: u32) -> Option<Value> {
     Some(json!({ "group": group, "role": null, "term": elsewhere.term, "leaderId": elsewhere.leader }))
 }
 
-fn by_node(followers: &[FollowerView]) -> Value {
-    let row = |follower: &FollowerView| {
+fn by_node(followers: &[FollowerReport]) -> Value {
+    let row = |follower: &FollowerReport| {
         let progress = json!({ "matchIndex": follower.match_index, "nextIndex": follower.next_index });
         (follower.node.to_string(), progress)
     };
@@ -122,12 +122,12 @@ async fn progress(state: &GatewayState, view: &ClusterView, topology: &Topology)
     }
 }
 
-async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &Topology) -> Option<ReplicaView> {
+async fn leaders_replica(state: &GatewayState, leader: Option<u64>, topology: &Topology) -> Option<ReplicaReport> {
     let node = topology.nodes.iter().find(|node| Some(node.node) == leader)?;
     let shard = slots::shard_of_group(FIRST_GROUP, topology.shards);
     let operator = state.operator(ClusterRight::Status).ok()?;
     let text = operator.status(node.addresses.get(usize::from(shard))?).await.ok()?;
-    let mut replicas = ShardReport::parse(&text).ok()?.groups.into_iter().map(ReplicaView::from);
+    let mut replicas = ShardReport::parse(&text).ok()?.groups.into_iter();
     replicas.find(|replica| replica.group == FIRST_GROUP && replica.role == "leader")
 }
 
@@ -185,7 +185,7 @@ mod tests {
 
     use super::*;
 
-    fn replica(group: u32, serving: bool, leader: Option<u64>) -> ReplicaView {
+    fn replica(group: u32, serving: bool, leader: Option<u64>) -> ReplicaReport {
         let text = json!({
             "group": group, "role": "follower", "term": 3, "leader": leader, "serving": serving, "commit_index": 5,
             "last_applied": 5, "last_index": 6, "keys": 1, "voters": [1, 2, 3], "learners": [], "snapshot_index": 0,
@@ -194,7 +194,7 @@ mod tests {
         serde_json::from_value(text).unwrap()
     }
 
-    fn view(replicas: Vec<ReplicaView>) -> ClusterView {
+    fn view(replicas: Vec<ReplicaReport>) -> ClusterView {
         let replicas: BTreeMap<_, _> = replicas.into_iter().map(|replica| (replica.group, replica)).collect();
         ClusterView { node: 1, groups: 2, shards: 1, replicas, ..ClusterView::default() }
     }

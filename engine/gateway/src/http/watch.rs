@@ -19,7 +19,7 @@ use axum::extract::Request;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
-use ringraft_net::internal::groups_of_prefix;
+use ringraft_net::range_groups::groups_of_prefix;
 use serde_json::{Map, Value};
 use tokio_stream::StreamExt;
 
@@ -82,7 +82,7 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
 /// cluster at the same address.
 fn mark(state: &GatewayState) -> String {
     let cluster = state.settings().cluster.unwrap_or_default();
-    cluster[..4].iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&cluster[..4])
 }
 
 /// Parses the part of an id after the cluster prefix: `0:18,1:4`.

@@ -1,5 +1,6 @@
 //! Tests of a gateway with several threads, against a fake node.
 
+use std::num::NonZero;
 use std::sync::Mutex;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -19,10 +20,10 @@ async fn gateway(fake: &Fake, sources: Sources, requests_max: usize) -> Running 
         http_address: String::from("127.0.0.1:0"),
         request_timeout: Duration::from_secs(60),
         requests_max,
+        threads: NonZero::new(THREADS).unwrap(),
         ..Settings::default()
     };
-    let start = move || crate::start_on_threads(settings, sources, NonZero::new(THREADS).unwrap());
-    spawn_blocking(start).await.unwrap().unwrap()
+    spawn_blocking(move || start(settings, sources)).await.unwrap().unwrap()
 }
 
 /// Opens a connection for each thread, in the order of the threads.

@@ -66,7 +66,7 @@ fn a_question_that_failed_answers_all_who_came_before_it() {
             callers.spawn(async move { state.view().await });
         }
         while let Some(view) = callers.join_next().await {
-            assert_eq!(view.unwrap(), None);
+            assert!(view.unwrap().is_none());
         }
         let asked = fake.script().statuses;
         assert!(asked <= 2, "{asked} requests for 20 callers");

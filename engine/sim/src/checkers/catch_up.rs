@@ -10,7 +10,7 @@ use ringraft_raft::Index;
 use crate::node::{Process, SimNode};
 use crate::plan::RunPlan;
 
-fn shards(nodes: &[SimNode]) -> impl Iterator<Item = &Shard<crate::disk::SimDisk>> {
+fn shards(nodes: &[SimNode]) -> impl Iterator<Item = &Shard> {
     nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards)
 }
 

@@ -101,8 +101,6 @@ impl CommandModel {
     }
 
     /// Applies several commands. If one of them makes a list too long, none may have an effect.
-    ///
-    /// Only a member that runs 0.1.2 or older would excuse that, and every simulated node runs this build.
     fn apply_transaction(
         &mut self,
         commands: &[Operation],

@@ -6,7 +6,6 @@ use ringraft_engine::shard::Shard;
 use ringraft_raft::{Index, Role, Term};
 
 use super::{Checked, ReplicaKey, Violation};
-use crate::disk::SimDisk;
 
 /// Term and commit index of each replica that was leader at the last check, by node and group.
 #[derive(Debug)]
@@ -27,7 +26,7 @@ impl CommitRule {
         self.led[replica.node][replica.group as usize] = None;
     }
 
-    pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView, machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn observe(&mut self, replica: ReplicaKey, view: &GroupView, machine: &Shard) -> Checked {
         let term = view.hard_state.current_term;
         let now = (view.role == Role::Leader).then_some((term, view.commit_index));
         let before = std::mem::replace(&mut self.led[replica.node][replica.group as usize], now);

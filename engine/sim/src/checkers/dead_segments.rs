@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use ringraft_engine::shard::Shard;
 
 use super::{Checked, Violation};
-use crate::disk::SimDisk;
 
 /// Ticks between two checks of a shard.
 const PERIOD_TICKS: u64 = 8;
@@ -17,7 +16,7 @@ const CHECKS_MAX: u32 = 2;
 pub(super) struct DeadSegments(BTreeMap<(usize, usize), u32>);
 
 impl DeadSegments {
-    pub(super) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    pub(super) fn tick(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
         if !machine.ticks().is_multiple_of(PERIOD_TICKS) {
             return Ok(());
         }

@@ -12,8 +12,7 @@
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_raft::{EntryId, HardState, Index, Term};
-use ringraft_wal::RecoveredGroup;
-use ringraft_wal::internal::LOST;
+use ringraft_wal::{LOST, RecoveredGroup};
 
 use super::archive::Archive;
 use super::{Checked, ReplicaKey, Violation};

@@ -39,13 +39,10 @@
 //!   lied. The share is the time with such a node; the other nodes are checked as always.
 //!
 //! An excuse rests on what the simulator knows: the plan, the faults, the true files and the messages sent. A node's own
-//! report may end an excuse early, but never earns one. Whole transactions have no excuse, because only a member of an
-//! older release would be one, and all simulated nodes run this build.
+//! report may end an excuse early, but never earns one.
 //!
-//! The simulator avoids two cases in which a replica may exceed its node's memory budget. One is a leader without
-//! memory for its log that no other voter can replace: if a run loses a node for good, its one small node gets the
-//! budget of the others. The other is a follower whose leader speaks protocol 7, and cannot be asked for a smaller
-//! snapshot.
+//! The simulator avoids one case in which a replica may exceed its node's memory budget: a leader without memory for its
+//! log that no other voter can replace. If a run loses a node for good, its one small node gets the budget of the others.
 
 use std::collections::BTreeMap;
 

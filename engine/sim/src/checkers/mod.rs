@@ -116,7 +116,7 @@ use ringraft_wal::record;
 
 use self::archive::Archive;
 use self::log_replay::Replayed;
-use crate::disk::{Medium, SimDisk};
+use crate::disk::Medium;
 use crate::node::{Lost, Process, SimNode};
 use crate::plan::{RunPlan, SHARDS_MAX};
 
@@ -290,7 +290,7 @@ impl Checkers {
     }
 
     /// Treats replicas that have disappeared since the last check as dropped.
-    fn check_for_missing(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    fn check_for_missing(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
         for group in self.groups_of(node, shard) {
             let replica = ReplicaKey { node, group };
             let Some(last) = self.cursors.last(replica).filter(|_| machine.replicas().all(|held| held != group)) else {
@@ -308,7 +308,7 @@ impl Checkers {
     }
 
     /// Checks the bytes that a node is about to send to a peer.
-    pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn sends(&mut self, node: usize, peer: usize, bytes: &[u8], machine: &Shard) -> Checked {
         self.was_sent_snapshot[peer] |=
             promises::check(node, peer, bytes, machine, (&mut self.members, &mut self.repairs))?;
         Ok(())
@@ -321,7 +321,7 @@ impl Checkers {
         shard: usize,
         view: &GroupView,
         nodes: &[SimNode],
-        machine: &Shard<SimDisk>,
+        machine: &Shard,
     ) -> Result<bool, Violation> {
         let node = &nodes[replica.node];
         let log = committed::Log {
@@ -407,13 +407,13 @@ impl Checkers {
     }
 
     /// Checks a shard after one of its ticks.
-    pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
         self.dead_segments.tick(node, shard, machine)?;
         self.stalled.tick(node, shard, machine)
     }
 
     /// Records the durable state of a shard whose process ends. That state must survive the restart.
-    pub(crate) fn shard_ends(&mut self, node: usize, machine: &Shard<SimDisk>) {
+    pub(crate) fn shard_ends(&mut self, node: usize, machine: &Shard) {
         for view in machine.group_views() {
             let term_at = |index| machine.term_at(view.group, index);
             self.durability.note(ReplicaKey { node, group: view.group }, &view, term_at);
@@ -431,7 +431,7 @@ impl Checkers {
     }
 
     /// A shard of a process recovered.
-    pub(crate) fn shard_starts(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn shard_starts(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
         let (mut held, has_lost) = (Vec::new(), self.losses.has_lied(node));
         for view in machine.group_views() {
             held.push(view.group);
@@ -454,7 +454,7 @@ impl Checkers {
     }
 
     /// A shard of a damaged node starts, perhaps without the logs of some groups.
-    pub(crate) fn logs_are_discarded(&mut self, node: usize, machine: &Shard<SimDisk>) {
+    pub(crate) fn logs_are_discarded(&mut self, node: usize, machine: &Shard) {
         let nodes: Vec<NodeId> = machine.topology().nodes().iter().map(|node| node.id).collect();
         for group in lost_groups(machine) {
             let (replica, index) = (ReplicaKey { node, group }, self.archive.last_index(group));
@@ -556,7 +556,7 @@ impl Checkers {
 }
 
 /// The groups for which a shard still asks the other nodes what it may have promised.
-fn lost_groups(machine: &Shard<SimDisk>) -> Vec<u32> {
+fn lost_groups(machine: &Shard) -> Vec<u32> {
     machine
         .status()
         .repair
@@ -566,7 +566,7 @@ fn lost_groups(machine: &Shard<SimDisk>) -> Vec<u32> {
 }
 
 /// The verified record of an entry, from the cache of the log or from the medium.
-fn record_of<'a>(machine: &'a Shard<SimDisk>, medium: &Medium, group: u32, entry: EntryId) -> Option<Cow<'a, [u8]>> {
+fn record_of<'a>(machine: &'a Shard, medium: &Medium, group: u32, entry: EntryId) -> Option<Cow<'a, [u8]>> {
     let bytes = match machine.entry(group, entry.index)? {
         EntryRecord::Cached(bytes) => Cow::Borrowed(bytes),
         EntryRecord::OnDisk(location) => {

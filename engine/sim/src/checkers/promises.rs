@@ -15,7 +15,6 @@ use ringraft_raft::{EntryId, NodeId, Term};
 use super::membership::{MembershipChecker, Vote};
 use super::repairs::Repairs;
 use super::{Checked, ReplicaKey, Violation};
-use crate::disk::SimDisk;
 
 /// Checks the frames that `node` sends to `peer`. Passes each vote, and each request for one, on to `members`, and each
 /// answer to a repair on to `repairs`. Returns whether a chunk of a snapshot is among the frames.
@@ -23,7 +22,7 @@ pub(crate) fn check(
     node: usize,
     peer: usize,
     bytes: &[u8],
-    machine: &Shard<SimDisk>,
+    machine: &Shard,
     (members, repairs): (&mut MembershipChecker, &mut Repairs),
 ) -> Result<bool, Violation> {
     let mut start = 0;
@@ -71,7 +70,7 @@ fn broken(node: usize, peer: usize, view: &GroupView, said: &dyn Debug) -> Viola
 }
 
 /// Heartbeats and their answers promise nothing but their terms.
-fn check_terms(node: usize, peer: usize, parsed: &Frame<'_>, machine: &Shard<SimDisk>) -> Checked {
+fn check_terms(node: usize, peer: usize, parsed: &Frame<'_>, machine: &Shard) -> Checked {
     let terms: Vec<(u32, Term)> = match parsed.kind {
         FrameKind::Heartbeats => wire::view_heartbeats(parsed.head)
             .map(|view| view.heartbeats().map(|heartbeat| (heartbeat.group, heartbeat.term)).collect()),

@@ -13,12 +13,11 @@ use ringraft_net::wire::{OUT_OF_MEMORY, Operation};
 use ringraft_raft::{NodeId, Role};
 
 use super::{Checked, Violation};
-use crate::disk::SimDisk;
 use crate::node::SimNode;
 use crate::plan::{RunPlan, SHARDS_MAX, Shortage};
 
 /// Checks a shard after a tick, while the shortage lasts.
-pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard<SimDisk>) -> Checked {
+pub(crate) fn tick(plan: &RunPlan, node: usize, shard: &Shard) -> Checked {
     let mut led = shard.group_views().filter(|view| view.role == Role::Leader).map(|view| view.group);
     let broken = |property, seen: String| Err(Violation::new(property, format!("node {} {seen}", node + 1)));
     if plan.resources.shortage != Some(Shortage::Memory) {

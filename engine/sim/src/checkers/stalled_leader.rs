@@ -9,7 +9,6 @@ use ringraft_engine::shard::Shard;
 use ringraft_raft::Role;
 
 use super::{Checked, Violation};
-use crate::disk::SimDisk;
 use crate::plan::{RunPlan, SHARDS_MAX};
 
 /// Ticks granted beyond the setting.
@@ -49,7 +48,7 @@ impl StalledLeader {
     }
 
     /// Checks a shard after one of its ticks.
-    pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard<SimDisk>) -> Checked {
+    pub(crate) fn tick(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
         let cursors = machine.log_cursors();
         let (durable, ticks) = &mut self.waited[node][shard];
         // A shard that has stopped waiting for space gives up that excuse. Its report alone never earns it.

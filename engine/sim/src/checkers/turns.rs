@@ -20,11 +20,11 @@ pub(crate) struct WorkBefore {
 }
 
 impl WorkBefore {
-    pub(crate) fn of(shard: &Shard<impl ringraft_wal::Disk>) -> Self {
+    pub(crate) fn of(shard: &Shard) -> Self {
         Self { keys: keys_walked(), slices: shard.slices() }
     }
 
-    pub(crate) fn check(self, shard: &Shard<impl ringraft_wal::Disk>) -> Checked {
+    pub(crate) fn check(self, shard: &Shard) -> Checked {
         let (keys, slices) = (keys_walked() - self.keys, shard.slices() - self.slices);
         if keys <= OWN_KEYS_MAX + TURN_KEYS_MAX.min(slices * SLICE_KEYS_MAX) {
             return Ok(());

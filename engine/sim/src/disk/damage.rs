@@ -5,8 +5,8 @@
 //! Row 27, damage to a last batch that nothing declares durable, is left out because
 //! it cannot be distinguished from a torn write.
 
+use ringraft_wal::Reach;
 use ringraft_wal::batch::BatchHeader;
-use ringraft_wal::internal::Reach;
 
 use super::{Block, BlockDamage, Medium, MetaFile, Random};
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use ringraft_engine::internal::{Files, Step};
+use ringraft_engine::data_dir::{Files, Step};
 
 use super::Medium;
 

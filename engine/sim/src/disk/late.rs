@@ -11,7 +11,7 @@
 use ringraft_wal::opening::{OpenStep, steps};
 use ringraft_wal::{DiskOperation, FileNumber};
 
-use super::{Block, Buffer, Medium, MetaFile, ProcessEnding};
+use super::{Block, Medium, MetaFile, ProcessEnding};
 use crate::random::Random;
 
 /// The old contents that unflushed writes replaced.
@@ -62,7 +62,7 @@ impl Medium {
 
     /// Whether a start has to wait for a late write.
     pub(crate) fn is_written_to(&self) -> bool {
-        let goes_to = |operation: &DiskOperation<Buffer>, wanted: FileNumber| matches!(operation, DiskOperation::Write { file, .. } if *file == wanted);
+        let goes_to = |operation: &DiskOperation, wanted: FileNumber| matches!(operation, DiskOperation::Write { file, .. } if *file == wanted);
         let is_locked = |file| self.late.iter().any(|(_, operation)| goes_to(operation, file));
         steps(self.file_count()).any(|step| matches!(step, OpenStep::Lock(file) if is_locked(file)))
     }
@@ -73,7 +73,7 @@ impl Medium {
             match step {
                 OpenStep::Lock(_) => {}
                 OpenStep::Flush(flushed) => self.unflushed.blocks.retain(|(file, ..)| *file != flushed.0),
-                OpenStep::FlushFolder => self.unflushed.meta = None,
+                OpenStep::FlushDirectory => self.unflushed.meta = None,
             }
         }
     }

@@ -22,8 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_engine::snapshot::NoBeginning;
 use ringraft_wal::{
-    Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, RecordPlace, Recovered, Recovery,
-    RecoveryError, SnapshotFile, SnapshotName, Ticket, ValidConfig,
+    Buffer, Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, RecordPlace, Recovered,
+    Recovery, RecoveryError, SnapshotFile, SnapshotName, Ticket, ValidConfig,
 };
 
 pub(crate) use self::directory::Directory;
@@ -31,47 +31,27 @@ use crate::random::Random;
 
 const SECTOR_BYTES: usize = 512;
 
-/// Memory of a [`SimDisk`].
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Buffer(Vec<u8>);
-
-impl AsRef<[u8]> for Buffer {
-    fn as_ref(&self) -> &[u8] {
-        &self.0
-    }
-}
-
 /// The disk as the shard sees it: a list of submitted operations.
 #[derive(Debug, Default)]
 pub(crate) struct SimDisk {
-    submitted: Vec<DiskOperation<Buffer>>,
+    submitted: Vec<DiskOperation>,
     /// The newest content for `wal.reach`.
     pub(crate) reach: Option<Vec<u8>>,
 }
 
 impl SimDisk {
     /// Takes the operations submitted since the last call.
-    pub(crate) fn take(&mut self) -> Vec<DiskOperation<Buffer>> {
+    pub(crate) fn take(&mut self) -> Vec<DiskOperation> {
         std::mem::take(&mut self.submitted)
     }
 }
 
 impl Disk for SimDisk {
-    type Buffer = Buffer;
-
     fn allocate(&mut self, bytes: usize) -> Buffer {
-        Buffer(vec![0xA5; bytes]) // not zeros: the WAL must not rely on them
+        Buffer::from(vec![0xA5; bytes]) // not zeros: the WAL must not rely on them
     }
 
-    fn bytes_mut(buffer: &mut Buffer) -> &mut [u8] {
-        &mut buffer.0
-    }
-
-    fn trim(buffer: &mut Buffer, bytes: usize) {
-        buffer.0.truncate(bytes);
-    }
-
-    fn submit(&mut self, operation: DiskOperation<Buffer>) {
+    fn submit(&mut self, operation: DiskOperation) {
         self.submitted.push(operation);
     }
 
@@ -159,9 +139,9 @@ pub(crate) struct Medium {
     snapshots: BTreeMap<SnapshotName, Vec<u8>>,
     /// Snapshot files being written. Their state after a crash is irrelevant, because the next start removes them.
     parts: BTreeMap<SnapshotName, Vec<u8>>,
-    pending: Vec<(u64, DiskOperation<Buffer>)>,
+    pending: Vec<(u64, DiskOperation)>,
     /// In-flight writes of killed processes.
-    late: Vec<(u64, DiskOperation<Buffer>)>,
+    late: Vec<(u64, DiskOperation)>,
     unflushed: late::Unflushed,
     /// Damage that only a start finds was done since the last one.
     needs_start: bool,
@@ -216,7 +196,7 @@ impl Medium {
     }
 
     /// Starts an operation and returns its id.
-    pub(crate) fn begin(&mut self, operation: DiskOperation<Buffer>) -> u64 {
+    pub(crate) fn begin(&mut self, operation: DiskOperation) -> u64 {
         let name = self.next_operation;
         self.next_operation += 1;
         self.pending.push((name, operation));
@@ -230,12 +210,7 @@ impl Medium {
     }
 
     /// Completes an operation. Returns `None` if a crash discarded it.
-    pub(crate) fn finish(
-        &mut self,
-        name: u64,
-        verdict: DiskVerdict,
-        random: &mut Random,
-    ) -> Option<DiskCompletion<Buffer>> {
+    pub(crate) fn finish(&mut self, name: u64, verdict: DiskVerdict, random: &mut Random) -> Option<DiskCompletion> {
         let position = self.pending.iter().position(|(pending, _)| *pending == name)?;
         let (_, operation) = self.pending.remove(position);
         let ticket = operation.ticket();
@@ -252,7 +227,7 @@ impl Medium {
                 if verdict == DiskVerdict::NoSpace { Err(DiskError::NoSpace) } else { failed("write", *file) }
             }
             (DiskOperation::Read { file, offset, length, .. }, DiskVerdict::Sound) => {
-                Ok(Done::Read(Buffer(self.read(*file, *offset, *length))))
+                Ok(Done::Read(Buffer::from(self.read(*file, *offset, *length))))
             }
             (DiskOperation::Read { file, .. }, _) => failed("read", *file),
             (DiskOperation::CreateSegment { file, bytes: 0, .. }, verdict) => {
@@ -370,7 +345,7 @@ impl Medium {
         self.files.push(SegmentFile { length, blocks: vec![None; self.config.segment_blocks() as usize] });
     }
 
-    fn survive(&mut self, operation: &DiskOperation<Buffer>, ending: ProcessEnding, random: &mut Random) {
+    fn survive(&mut self, operation: &DiskOperation, ending: ProcessEnding, random: &mut Random) {
         match operation {
             DiskOperation::Write { file, offset, buffer, length, .. } => {
                 let bytes = &buffer.as_ref().as_ref()[..*length];
@@ -565,7 +540,7 @@ impl OperationKind {
         matches!(self, Self::SnapshotWrite | Self::SnapshotChange | Self::SnapshotRead)
     }
 
-    pub(crate) fn of(operation: &DiskOperation<Buffer>) -> Self {
+    pub(crate) fn of(operation: &DiskOperation) -> Self {
         match operation {
             DiskOperation::Write { .. } => Self::Write,
             DiskOperation::Read { .. } => Self::Read,

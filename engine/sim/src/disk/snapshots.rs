@@ -4,18 +4,18 @@
 //! cases are not distinguished. A finish or a removal is atomic under crashes and errors, because the production disk
 //! flushes the file before a rename and the directory after it.
 
-use ringraft_wal::{DiskError, DiskOperation, Done, FileName, SnapshotName};
+use ringraft_wal::{Buffer, DiskError, DiskOperation, Done, FileName, SnapshotName};
 
-use super::{Buffer, DiskVerdict, Medium, injected};
+use super::{DiskVerdict, Medium, injected};
 use crate::random::Random;
 
 impl Medium {
     pub(super) fn finish_snapshot_operation(
         &mut self,
-        operation: &DiskOperation<Buffer>,
+        operation: &DiskOperation,
         verdict: DiskVerdict,
         random: &mut Random,
-    ) -> Result<Done<Buffer>, DiskError> {
+    ) -> Result<Done, DiskError> {
         match verdict {
             DiskVerdict::Sound => self.apply_snapshot_operation(operation),
             DiskVerdict::NoSpace => Err(DiskError::NoSpace),
@@ -27,7 +27,7 @@ impl Medium {
         }
     }
 
-    fn apply_snapshot_operation(&mut self, operation: &DiskOperation<Buffer>) -> Result<Done<Buffer>, DiskError> {
+    fn apply_snapshot_operation(&mut self, operation: &DiskOperation) -> Result<Done, DiskError> {
         match operation {
             DiskOperation::WriteSnapshot { snapshot, offset, buffer, length, .. } => {
                 let part = self.parts.entry(*snapshot).or_default();
@@ -54,7 +54,7 @@ impl Medium {
         }
     }
 
-    fn finish_part(&mut self, snapshot: SnapshotName, bytes: u64) -> Result<Done<Buffer>, DiskError> {
+    fn finish_part(&mut self, snapshot: SnapshotName, bytes: u64) -> Result<Done, DiskError> {
         let file = FileName::Part(snapshot);
         let Some(part) = self.parts.remove(&snapshot) else {
             return Err(DiskError::Short { operation: "finish", file, done: 0, expected: bytes });
@@ -69,17 +69,17 @@ impl Medium {
         Ok(Done::Finished)
     }
 
-    fn read_snapshot(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Done<Buffer>, DiskError> {
+    fn read_snapshot(&self, snapshot: SnapshotName, offset: u64, length: usize) -> Result<Done, DiskError> {
         assert!(!self.removed_snapshots.contains(&snapshot), "the node reads {snapshot}, which it has removed");
         let bytes = self.snapshots.get(&snapshot).map_or(&[][..], Vec::as_slice);
         let behind = bytes.get(offset as usize..).unwrap_or_default();
         let (file, done) = (FileName::Snapshot(snapshot), behind.len() as u64);
         let short = DiskError::Short { operation: "read", file, done, expected: length as u64 };
-        behind.get(..length).map(|found| Done::Read(Buffer(found.to_vec()))).ok_or(short)
+        behind.get(..length).map(|found| Done::Read(Buffer::from(found.to_vec()))).ok_or(short)
     }
 
     /// Decides at random whether an interrupted operation on a snapshot file took effect.
-    pub(super) fn survive_snapshot_operation(&mut self, operation: &DiskOperation<Buffer>, random: &mut Random) {
+    pub(super) fn survive_snapshot_operation(&mut self, operation: &DiskOperation, random: &mut Random) {
         let has_effect = !matches!(operation, DiskOperation::ReadSnapshot { .. });
         if has_effect && random.chance(500_000) {
             self.apply_snapshot_operation(operation).ok(); // a failed operation has no effect
@@ -101,7 +101,7 @@ impl Medium {
     }
 }
 
-fn described(operation: &DiskOperation<Buffer>) -> (&'static str, FileName) {
+fn described(operation: &DiskOperation) -> (&'static str, FileName) {
     match operation {
         DiskOperation::WriteSnapshot { snapshot, .. } => ("write", FileName::Part(*snapshot)),
         DiskOperation::FinishSnapshot { snapshot, .. } => ("flush", FileName::Part(*snapshot)),
@@ -138,7 +138,7 @@ mod tests {
         medium
     }
 
-    fn start(medium: &mut Medium, disk: &mut SimDisk) -> Wal<SimDisk> {
+    fn start(medium: &mut Medium, disk: &mut SimDisk) -> Wal {
         let recovered = medium.recover().expect("a disk nobody damaged");
         Wal::new(medium.config().clone(), recovered, disk)
     }
@@ -146,7 +146,7 @@ mod tests {
     /// Completes the submitted operations. A snapshot operation ends according to `verdict`; its result is returned.
     fn end(
         medium: &mut Medium,
-        wal: &mut Wal<SimDisk>,
+        wal: &mut Wal,
         disk: &mut SimDisk,
         verdict: DiskVerdict,
         random: &mut Random,

@@ -19,7 +19,7 @@ use super::image::Image;
 use crate::kit::{Answers, TestShard};
 
 /// Nodes of the cluster.
-pub const NODES: usize = 3;
+pub(crate) const NODES: usize = 3;
 /// Groups, all on the one shard of each node.
 pub(super) const GROUPS: u32 = 2;
 
@@ -34,7 +34,7 @@ const ROUNDS_MAX: usize = 2_000;
 
 /// Small segments, so that a short log fills several.
 #[must_use]
-pub fn config(node: usize) -> ValidConfig {
+pub(crate) fn config(node: usize) -> ValidConfig {
     let config = WalConfig {
         block_bytes: 512,
         segment_bytes: 24 * 512,
@@ -145,7 +145,7 @@ impl MatrixCluster {
                 settings(node, self.takes_snapshots),
                 config(node),
                 recovered,
-                disk,
+                Box::new(disk),
             ))?);
             self.link();
         }
@@ -188,7 +188,7 @@ impl MatrixCluster {
 
     /// Kills an idle cluster whose nodes all run.
     pub(super) fn into_disks(mut self) -> Vec<MemDisk> {
-        (0..NODES).map(|node| self.node(node).shard.disk().crash(&mut |_, _| Survival::Kept)).collect()
+        (0..NODES).map(|node| self.node(node).shard.disk::<MemDisk>().crash(&mut |_, _| Survival::Kept)).collect()
     }
 
     fn node(&mut self, node: usize) -> &mut TestShard {
@@ -303,7 +303,11 @@ impl MatrixCluster {
         (0..NODES)
             .map(|node| {
                 let survivals = [Survival::Kept, Survival::Torn(200), Survival::Lost];
-                let disk = self.node(node).shard.disk().crash(&mut |_, block| survivals[(block as usize + node) % 3]);
+                let disk = self
+                    .node(node)
+                    .shard
+                    .disk::<MemDisk>()
+                    .crash(&mut |_, block| survivals[(block as usize + node) % 3]);
                 let count = disk.files().keys().next_back().map_or(0, |last| last.0 + 1);
                 (
                     Image { files: disk.files().clone(), meta: Some(Meta::new(&config(node), count).encode()) },

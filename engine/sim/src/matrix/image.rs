@@ -12,7 +12,7 @@ use ringraft_wal::{FileNumber, Recovered, Recovery, RecoveryError, ValidConfig};
 
 /// The files of one replica's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Image {
+pub(crate) struct Image {
     /// The segment files.
     pub files: BTreeMap<FileNumber, Vec<u8>>,
     /// `wal.meta`; `None`: it is not there.
@@ -21,7 +21,7 @@ pub struct Image {
 
 /// A kind of damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum ImageDamageKind {
+pub(crate) enum ImageDamageKind {
     /// One bit of the first 64 bytes of a block (a batch's header, or the middle of its records).
     FlipHead,
     /// One bit in the middle of a block.
@@ -58,17 +58,17 @@ pub enum ImageDamageKind {
 
 impl ImageDamageKind {
     /// Damage of one block.
-    pub const OF_BLOCKS: [Self; 6] =
+    pub(crate) const OF_BLOCKS: [Self; 6] =
         [Self::FlipHead, Self::FlipBody, Self::Zeroed, Self::Stale, Self::Torn, Self::Misdirected];
     /// Damage of one segment file.
-    pub const OF_FILES: [Self; 4] = [Self::Missing, Self::Short, Self::Empty, Self::Long];
+    pub(crate) const OF_FILES: [Self; 4] = [Self::Missing, Self::Short, Self::Empty, Self::Long];
     /// Damage of `wal.meta`.
-    pub const OF_META: [Self; 6] =
+    pub(crate) const OF_META: [Self; 6] =
         [Self::MetaFlip, Self::MetaFlipBoth, Self::MetaZeroed, Self::MetaShort, Self::MetaMissing, Self::MetaStale];
 
     /// The name in the table.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::FlipHead => "bit flip in the head",
             Self::FlipBody => "bit flip in the body",
@@ -92,7 +92,7 @@ impl ImageDamageKind {
 
 /// One fault and its location. Damage to a whole file has block 0; damage to `wal.meta` also has file 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ImageDamage {
+pub(crate) struct ImageDamage {
     /// The kind of damage.
     pub kind: ImageDamageKind,
     /// The segment file.
@@ -117,7 +117,7 @@ impl std::fmt::Display for ImageDamage {
 impl Image {
     /// A copy of the image with `damage` applied. `before` holds the disk contents from before the log was written.
     #[must_use]
-    pub fn damaged(&self, damage: &[ImageDamage], before: &Self, config: &ValidConfig) -> Self {
+    pub(crate) fn damaged(&self, damage: &[ImageDamage], before: &Self, config: &ValidConfig) -> Self {
         let mut image = self.clone();
         // Whole files last: a block of a file that is gone needs no damage.
         let mut ordered = damage.to_vec();
@@ -164,7 +164,7 @@ impl Image {
     ///
     /// # Errors
     /// The error with which a node would refuse the directory.
-    pub fn open(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
+    pub(crate) fn open(&self, config: &ValidConfig) -> Result<Recovered, RecoveryError> {
         self.open_with(&[], config)
     }
 

@@ -25,8 +25,8 @@
 //! the images of the first such case, and the other cases are only counted. Faults in a running cluster are left to the
 //! simulator. `snapshots.rs` adds the damage of snapshot files.
 
-pub mod cluster;
-pub mod image;
+mod cluster;
+mod image;
 mod judge;
 mod report;
 mod scenario;
@@ -39,11 +39,10 @@ use ringraft_wal::Recovered;
 use self::cluster::{MatrixCluster, NODES};
 use self::image::{Image, ImageDamage, ImageDamageKind};
 use self::judge::Start;
-pub use self::report::{CaseCounts, CaseOutcome, FullReport, MatrixReport, MatrixRow};
-use self::report::{Ending, VIOLATIONS_MAX};
+pub use self::report::{CaseCounts, MatrixReport, MatrixRow};
+use self::report::{CaseOutcome, VIOLATIONS_MAX};
 pub use self::scenario::ClusterEnding;
 use self::scenario::{CrashScenario, KilledReplica};
-pub use crate::compat::run;
 
 /// How much of the matrix to run.
 #[derive(Clone, Copy, Debug)]
@@ -68,21 +67,21 @@ struct ReplicaFindings {
     violation_count: u64,
 }
 
-/// Runs the whole matrix, and reports which cases were repaired.
+/// Runs the whole matrix.
 ///
 /// # Errors
 /// The undamaged cluster does not do what it should.
-pub fn run_full(options: &MatrixOptions) -> Result<FullReport, String> {
-    let mut report = FullReport::default();
+pub fn run(options: &MatrixOptions) -> Result<MatrixReport, String> {
+    let mut report = MatrixReport::default();
     snapshots::run(&mut report)?;
     for ending in ClusterEnding::ALL {
         let scenario = CrashScenario::new(ending)?;
         let found: Vec<ReplicaFindings> =
             scenario.replicas.iter().map(|replica| try_replica(replica, options)).collect();
         for (node, found) in found.iter().enumerate() {
-            report.matrix.violation_count += found.violation_count;
+            report.violation_count += found.violation_count;
             let named = found.violations.iter().map(|text| format!("{}, node {}: {text}", ending.name(), node + 1));
-            report.matrix.violations.extend(named.take(VIOLATIONS_MAX));
+            report.violations.extend(named.take(VIOLATIONS_MAX));
         }
         combine(&scenario, ending, &found, &mut report);
     }
@@ -182,8 +181,8 @@ fn try_replica(replica: &KilledReplica, options: &MatrixOptions) -> ReplicaFindi
 }
 
 /// Counts the outcomes of damage on one, two and three replicas.
-fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFindings], report: &mut FullReport) {
-    let mut known: BTreeMap<Vec<Option<Start>>, Result<Ending, String>> = BTreeMap::new();
+fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFindings], report: &mut MatrixReport) {
+    let mut known: BTreeMap<Vec<Option<Start>>, Result<CaseOutcome, String>> = BTreeMap::new();
     for set in 1_usize..1 << NODES {
         let damaged = set.count_ones() as usize;
         for pairs in [false, true] {
@@ -206,7 +205,7 @@ fn combine(scenario: &CrashScenario, ending: ClusterEnding, found: &[ReplicaFind
                 let row = MatrixRow { ending, damage: label.clone(), replicas: damaged };
                 for_each_combination(&choices, &mut |starts, count| {
                     let outcome = known.entry(starts.to_vec()).or_insert_with(|| {
-                        report.matrix.cluster_runs += 1;
+                        report.cluster_runs += 1;
                         run_cluster(scenario, found, starts)
                     });
                     report.add(&row, outcome, count);
@@ -238,7 +237,7 @@ fn run_cluster(
     scenario: &CrashScenario,
     found: &[ReplicaFindings],
     starts: &[Option<Start>],
-) -> Result<Ending, String> {
+) -> Result<CaseOutcome, String> {
     let mut opened: Vec<(Image, Option<Recovered>)> = Vec::new();
     for (node, start) in starts.iter().enumerate() {
         let damage = start.as_ref().map_or(&[][..], |start| &found[node].examples[start]);
@@ -251,7 +250,7 @@ fn run_cluster(
     }
     let up = opened.iter().filter(|(_, recovered)| recovered.is_some()).count();
     if up <= NODES / 2 {
-        return Ok(Ending::Of(CaseOutcome::Stopped));
+        return Ok(CaseOutcome::Stopped);
     }
     let borrowed: Vec<(&Image, Option<Recovered>)> =
         opened.iter().map(|(image, recovered)| (image, recovered.clone())).collect();
@@ -265,10 +264,10 @@ fn run_cluster(
         lost = MatrixCluster::restart(cluster.into_disks(), false)?.lost_keys(&scenario.acknowledged)?;
     }
     match (lost.is_empty(), cut) {
-        (true, _) if up < NODES => Ok(Ending::Repaired),
-        (true, 0) => Ok(Ending::Of(CaseOutcome::Recovered)),
-        (true, _) => Ok(Ending::Of(CaseOutcome::Serves)),
-        (false, 2..) => Ok(Ending::Of(CaseOutcome::Lost)),
+        (true, _) if up < NODES => Ok(CaseOutcome::Repaired),
+        (true, 0) => Ok(CaseOutcome::Recovered),
+        (true, _) => Ok(CaseOutcome::Serves),
+        (false, 2..) => Ok(CaseOutcome::Lost),
         (false, _) => Err(format!("acknowledged writes are lost: {}", lost.join(", "))),
     }
 }

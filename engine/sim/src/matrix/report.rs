@@ -9,23 +9,17 @@ use super::scenario::ClusterEnding;
 
 /// How a case ended for the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum CaseOutcome {
+pub(super) enum CaseOutcome {
     /// All replicas start with everything.
     Recovered,
-    /// Some replicas stop or start without their newest batch; the cluster serves everything.
+    /// One replica is refused, and gets everything back from the others.
+    Repaired,
+    /// Some replicas start without their newest batch; the cluster serves everything.
     Serves,
     /// So many replicas stop that the cluster does not serve; nothing is lost.
     Stopped,
     /// Data was lost in the one case that a disk cannot detect (row 27 of the WAL's `FORMAT.md`).
     Lost,
-}
-
-/// How a case ended, with the repairs told apart.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Ending {
-    Of(CaseOutcome),
-    /// One replica is refused, and gets everything back from the others.
-    Repaired,
 }
 
 /// One line of the table.
@@ -42,20 +36,23 @@ pub struct MatrixRow {
 /// Cases by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CaseCounts {
-    /// See [`CaseOutcome::Recovered`].
+    /// All replicas started with everything.
     pub recovered: u64,
-    /// See [`CaseOutcome::Serves`].
+    /// One replica was refused, and got everything back from the others.
+    pub repaired: u64,
+    /// Some replicas started without their newest batch, and the cluster served everything.
     pub serves: u64,
-    /// See [`CaseOutcome::Stopped`].
+    /// Too many replicas stopped for the cluster to serve, but nothing was lost.
     pub stopped: u64,
-    /// See [`CaseOutcome::Lost`].
+    /// Data was lost in the one way that a disk cannot detect.
     pub lost: u64,
 }
 
 impl CaseCounts {
-    pub(super) fn add(&mut self, outcome: CaseOutcome, count: u64) {
+    fn add(&mut self, outcome: CaseOutcome, count: u64) {
         *match outcome {
             CaseOutcome::Recovered => &mut self.recovered,
+            CaseOutcome::Repaired => &mut self.repaired,
             CaseOutcome::Serves => &mut self.serves,
             CaseOutcome::Stopped => &mut self.stopped,
             CaseOutcome::Lost => &mut self.lost,
@@ -65,7 +62,7 @@ impl CaseCounts {
     /// The total number of cases.
     #[must_use]
     pub fn total(&self) -> u64 {
-        self.recovered + self.serves + self.stopped + self.lost
+        self.recovered + self.repaired + self.serves + self.stopped + self.lost
     }
 }
 
@@ -82,60 +79,27 @@ pub struct MatrixReport {
     pub violations: Vec<String>,
 }
 
-impl MatrixReport {
-    /// The number of cases with this ending that lost data undetectably.
-    #[must_use]
-    pub fn lost(&self, ending: ClusterEnding) -> u64 {
-        self.rows.iter().filter(|(row, _)| row.ending == ending).map(|(_, counts)| counts.lost).sum()
-    }
-}
-
-/// The results of the matrix, with the repairs.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct FullReport {
-    /// The table.
-    pub matrix: MatrixReport,
-    /// The part of [`CaseCounts::serves`] in which the replica that stopped was repaired.
-    pub repaired: BTreeMap<MatrixRow, u64>,
-}
-
 /// Violations kept with their text.
 pub(super) const VIOLATIONS_MAX: usize = 20;
 
-impl FullReport {
+impl MatrixReport {
     /// Counts cases that ended alike.
-    pub(super) fn add(&mut self, row: &MatrixRow, ended: &Result<Ending, String>, count: u64) {
-        let outcome = match ended {
-            Ok(Ending::Of(outcome)) => *outcome,
-            Ok(Ending::Repaired) => {
-                *self.repaired.entry(row.clone()).or_default() += count;
-                CaseOutcome::Serves
-            }
+    pub(super) fn add(&mut self, row: &MatrixRow, ended: &Result<CaseOutcome, String>, count: u64) {
+        match ended {
+            Ok(outcome) => self.rows.entry(row.clone()).or_default().add(*outcome, count),
             Err(reason) => {
-                self.matrix.violation_count += count;
-                let text = format!("{}, {} on {}: {reason}", row.ending.name(), row.damage, row.replicas);
-                return self.matrix.violations.extend((self.matrix.violations.len() < VIOLATIONS_MAX).then_some(text));
+                self.violation_count += count;
+                if self.violations.len() < VIOLATIONS_MAX {
+                    let MatrixRow { ending, damage, replicas } = row;
+                    self.violations.push(format!("{}, {damage} on {replicas}: {reason}", ending.name()));
+                }
             }
-        };
-        self.matrix.rows.entry(row.clone()).or_default().add(outcome, count);
-    }
-}
-
-impl fmt::Display for FullReport {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.matrix.write(&self.repaired, formatter)
+        }
     }
 }
 
 impl fmt::Display for MatrixReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(&BTreeMap::new(), formatter)
-    }
-}
-
-impl MatrixReport {
-    fn write(&self, repaired: &BTreeMap<MatrixRow, u64>, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         for ending in ClusterEnding::ALL {
             writeln!(formatter, "{}", ending.name())?;
             writeln!(
@@ -144,9 +108,7 @@ impl MatrixReport {
                 "damage", "replicas", "recovered", "repaired", "serves", "stopped", "lost"
             )?;
             for (row, counts) in self.rows.iter().filter(|(row, _)| row.ending == ending) {
-                let CaseCounts { recovered, serves, stopped, lost } = counts;
-                let repaired = repaired.get(row).copied().unwrap_or(0);
-                let serves = serves - repaired;
+                let CaseCounts { recovered, repaired, serves, stopped, lost } = counts;
                 writeln!(
                     formatter,
                     "  {:<32} {:>8} {recovered:>12} {repaired:>14} {serves:>14} {stopped:>14} {lost:>12}",

@@ -7,11 +7,10 @@
 use std::collections::BTreeMap;
 
 use ringraft_wal::batch::BatchHeader;
-use ringraft_wal::internal::Reach;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::meta::Meta;
 use ringraft_wal::record::RecordView;
-use ringraft_wal::{FileNumber, HardState, Recovered, ValidConfig, Wal};
+use ringraft_wal::{FileNumber, HardState, Reach, Recovered, ValidConfig, Wal};
 
 use super::cluster::{GROUPS, IDLE_TICKS, MatrixCluster, NODES, config};
 use super::image::{Image, ImageDamage, ImageDamageKind};

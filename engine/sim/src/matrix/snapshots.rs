@@ -10,7 +10,7 @@ use ringraft_wal::SnapshotName;
 use ringraft_wal::mem::{MemDisk, Survival};
 
 use super::cluster::{GROUPS, IDLE_TICKS, MatrixCluster, NODES, config};
-use super::report::{Ending, FullReport, MatrixRow};
+use super::report::{CaseOutcome, MatrixReport, MatrixRow};
 use super::scenario::{ClusterEnding, write_keys};
 
 /// A kind of damage, and what it does at a block of a file. `None` removes the file.
@@ -33,7 +33,7 @@ fn changed(mut file: Vec<u8>, change: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
 }
 
 /// Adds the rows of snapshots.
-pub(super) fn run(report: &mut FullReport) -> Result<(), String> {
+pub(super) fn run(report: &mut MatrixReport) -> Result<(), String> {
     let mut cluster =
         MatrixCluster::of_disks((0..NODES).map(|node| Some(MemDisk::new(&config(node), 3))).collect(), true);
     let mut write = || write_keys(|key, value| cluster.put(key, value).and_then(|()| cluster.tick()));
@@ -56,7 +56,7 @@ pub(super) fn run(report: &mut FullReport) -> Result<(), String> {
                     disks[node].snapshots_mut().extend(damaged.map(|file| (*name, file)));
                 }
                 let row = MatrixRow { ending: ClusterEnding::Idle, damage: format!("snapshot {kind}"), replicas: 1 };
-                report.matrix.cluster_runs += 1;
+                report.cluster_runs += 1;
                 let ended = heal(disks, node, &acknowledged);
                 report.add(
                     &row,
@@ -69,7 +69,7 @@ pub(super) fn run(report: &mut FullReport) -> Result<(), String> {
     Ok(())
 }
 
-fn heal(disks: Vec<MemDisk>, node: usize, acknowledged: &BTreeMap<String, String>) -> Result<Ending, String> {
+fn heal(disks: Vec<MemDisk>, node: usize, acknowledged: &BTreeMap<String, String>) -> Result<CaseOutcome, String> {
     let mut cluster = MatrixCluster::of_disks(disks.into_iter().map(Some).collect(), true);
     let is_repaired = cluster.heal()?;
     let disks = cluster.into_disks();
@@ -82,9 +82,7 @@ fn heal(disks: Vec<MemDisk>, node: usize, acknowledged: &BTreeMap<String, String
         return Err(String::from("a group has no snapshot afterwards"));
     }
     match MatrixCluster::restart(disks, true)?.lost_keys(acknowledged)? {
-        lost if lost.is_empty() => {
-            Ok(if is_repaired { Ending::Repaired } else { Ending::Of(super::CaseOutcome::Recovered) })
-        }
+        lost if lost.is_empty() => Ok(if is_repaired { CaseOutcome::Repaired } else { CaseOutcome::Recovered }),
         lost => Err(format!("acknowledged writes are lost: {}", lost.join(", "))),
     }
 }

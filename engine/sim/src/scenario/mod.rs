@@ -597,7 +597,6 @@ pub fn run_scenario(scenario: &Scenario, seed: u64, mode: TraceMode) -> RunOutco
 }
 
 /// Runs a scenario, or else the plan of the seed, and adds the time for which checkers were excused.
-#[doc(hidden)]
 pub fn run_counting(scenario: Option<&Scenario>, seed: u64, mode: TraceMode, excused: &mut Excused) -> RunOutcome {
     let Some(scenario) = scenario else { return caught(|| run::run(RunPlan::draw(seed), &[], mode, excused)) };
     let plan = || RunPlan { is_scenario: !scenario.is_drawn, ..(scenario.plan)(seed) };

@@ -1,9 +1,8 @@
 //! Reads and writes the logs of a `Step::Carry` on virtual disks.
 
-use ringraft_engine::internal::{Carry, NewShard, Step};
+use ringraft_engine::data_dir::{Carry, NewShard, Step};
 use ringraft_engine::snapshot::{FileLoader, load_within};
-use ringraft_wal::internal::Carried;
-use ringraft_wal::{Recovered, SnapshotName, Wal, WalError};
+use ringraft_wal::{Carried, Recovered, SnapshotName, Wal, WalError};
 
 use super::World;
 use super::process::SPACE_SEGMENTS;
@@ -74,7 +73,7 @@ impl World {
         let (mut medium, mut disk) = (Medium::new(self.plan.wal_of(node, new.shard.into())), SimDisk::default());
         medium.open(SPACE_SEGMENTS, Some(1)).map_err(|error| format!("{error:?}"))?;
         let mut wal = Wal::new(medium.config().hurried(), medium.recover()?, &mut disk);
-        let mut let_disk_work = |wal: &mut Wal<SimDisk>, disk: &mut SimDisk, medium: &mut Medium| {
+        let mut let_disk_work = |wal: &mut Wal, disk: &mut SimDisk, medium: &mut Medium| {
             wal.submit(disk)?;
             disk.take().into_iter().try_for_each(|operation| {
                 let name = medium.begin(operation);

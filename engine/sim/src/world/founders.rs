@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ringraft_engine::internal::Step;
+use ringraft_engine::data_dir::Step;
 use ringraft_engine::shard::introductions::Introductions;
 
 use super::World;

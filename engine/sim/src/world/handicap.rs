@@ -1,6 +1,6 @@
 //! Applies the handicap of a plan, and the distance of a far node.
 
-use ringraft_net::internal::AdminCommand;
+use ringraft_net::wire::AdminCommand;
 
 use super::{Stage, World};
 use crate::checkers::Checked;

@@ -154,7 +154,7 @@ impl World {
     pub(crate) fn hand_to_disk(&mut self, node: usize, shard: usize) {
         let incarnation = self.nodes[node].incarnation;
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return };
-        let disk = host.server.shard_mut().disk();
+        let disk = host.server.shard_mut().disk::<crate::disk::SimDisk>();
         let (operations, reach) = (disk.take(), disk.reach.take());
         reach.into_iter().for_each(|note| self.nodes[node].media[shard].write_reach(note));
         for operation in operations {

@@ -7,8 +7,8 @@
 //! Invariant: no volume and no budget grows before the last of these trials has ended, except that of a small node which
 //! must stand in for a lost one (`tenant.rs`).
 
-use ringraft_engine::internal::ClusterReport;
-use ringraft_net::internal::ShardReport;
+use ringraft_engine::cluster_health::{ClusterReport, Unreachable};
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::{NodeInfo, Topology};
 
 use super::World;
@@ -144,7 +144,9 @@ impl World {
             for (shard, address) in addresses.iter().enumerate() {
                 match process.and_then(|process| process.shard(shard)) {
                     Some(shard) => report.shards.push(ShardReport::parse(&shard.status_json()).expect("a status")),
-                    None => report.silent.push((address.clone(), String::from("it does not run"))),
+                    None => report
+                        .unreachable
+                        .push(Unreachable { address: address.clone(), error: String::from("it does not run") }),
                 }
             }
             nodes.push(NodeInfo { node: node as u64 + 1, addresses });

@@ -4,8 +4,9 @@
 
 use std::path::Path;
 
-use ringraft_engine::internal::{Files, Save, Step, Task, layout, next_steps};
+use ringraft_engine::data_dir::{Files, Step, Task, layout, next_steps};
 use ringraft_engine::shard::RepairStep;
+use ringraft_engine::shard::board::Save;
 
 use super::World;
 use super::process::{LOCK_PAUSE_US, SPACE_SEGMENTS};

@@ -21,14 +21,12 @@ use ringraft_engine::shard::Shard;
 use ringraft_engine::topology::Topology;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, FrameKind};
-use ringraft_net::internal::AdminCommand;
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest};
+use ringraft_net::wire::{self, AdminCommand, AdminRefusal, AdminReply, AdminRequest};
 use ringraft_raft::Role;
 
 use super::World;
-use crate::checkers::Checked;
-use crate::checkers::Violation;
+use crate::checkers::{Checked, Violation};
 use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, OperatorTask};

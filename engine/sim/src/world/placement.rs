@@ -1,15 +1,22 @@
 //! Gives the nodes their setting `placement`, and asks the checkers of placement and of survival.
 
+use ringraft_engine::ports::settings::LiveSettings;
+
 use super::World;
 use crate::checkers::{Checked, placement};
 
 impl World {
-    /// Reloads the settings of the running nodes.
+    /// Reloads the settings of the running nodes whose `placement` has changed.
     pub(super) fn reload_placements(&mut self) {
         for (node, sim_node) in self.nodes.iter_mut().enumerate() {
-            let tuning = self.plan.tuning(node, self.events.now_us());
+            let places_evenly = self.plan.places_evenly(node, self.events.now_us());
             for host in sim_node.process.iter_mut().flat_map(|process| process.hosts.iter_mut().flatten()) {
-                host.server.shard_mut().tune(tuning);
+                let shard = host.server.shard_mut();
+
+                // A reload wakes every quiesced replica. One in each second would hide the faults of idle groups.
+                if shard.live().places_evenly != places_evenly {
+                    shard.set_live(LiveSettings { places_evenly, ..shard.live() });
+                }
             }
         }
     }

@@ -10,8 +10,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ringraft_access::Access;
+use ringraft_engine::capacity::ShardFiles;
+use ringraft_engine::data_dir::{Files, Task};
 use ringraft_engine::identity::creation_goes_on;
-use ringraft_engine::internal::{Files, ShardFiles, Task};
 use ringraft_engine::ports::settings::LiveSettings;
 use ringraft_engine::server::{Local, ShardServer};
 use ringraft_engine::shard::board::NodeBoard;
@@ -255,8 +256,8 @@ impl World {
                 Err(error) => return Ok(Err(OpenError::NoBeginning(error))),
             };
         let started = match is_new {
-            true => Ok(Shard::repairing(settings, config, recovered, SimDisk::default())),
-            false => Shard::from_log(settings, config, recovered, loaded, SimDisk::default()),
+            true => Ok(Shard::repairing(settings, config, recovered, Box::new(SimDisk::default()))),
+            false => Shard::from_log(settings, config, recovered, loaded, Box::new(SimDisk::default())),
         };
         let mut machine = started.map_err(|error| {
             Violation::new("the plan", format!("the consensus settings are out of bounds: {error}"))
@@ -274,7 +275,6 @@ impl World {
             connections_per_address_max: CONNECTIONS_PER_ADDRESS_MAX,
             stop_ticks_max: self.plan.ticks(STOP_TIMEOUT_US),
         };
-        machine.tune(self.plan.tuning(node, self.events.now_us()));
         Ok(Ok(SimHost::new(ShardServer::new(machine, local))))
     }
 
@@ -304,12 +304,15 @@ impl World {
                 reply_bytes_max: plan.reply_bytes_max,
                 commit_delay_max_us: plan.commit_delay_max_us,
                 large_round: plan.large_round,
-                runs_scripts: true,
                 disk_stall_ticks: plan.disk_stall_ticks(),
                 digest_ticks: plan.ticks(DIGEST_US),
                 catch_up_bytes: CATCH_UP_BYTES,
+                spreads_leaders: plan.spreads_leaders(),
+                places_evenly: plan.places_evenly(node, self.events.now_us()),
                 snapshots: plan.snapshots,
+                ..LiveSettings::default()
             },
+            script_time: Some(std::time::Duration::from_micros(50)),
             ..ShardSettings::new(id, shard as u16, Arc::clone(&sim_node.kept))
         }
     }

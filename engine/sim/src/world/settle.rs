@@ -17,7 +17,7 @@ use ringraft_raft::{GroupId, NodeId, Role};
 use super::World;
 use crate::checkers::Checked;
 use crate::checkers::{Violation, zones};
-use crate::disk::{ProcessEnding, SimDisk};
+use crate::disk::ProcessEnding;
 use crate::node::{Process, SimNodeState};
 
 /// Pending changes end within this.
@@ -147,8 +147,7 @@ impl World {
 
     fn why_group_not_settled(&self, group: u32, newest: &Topology) -> Option<String> {
         let shards = self.nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
-        let leads =
-            |shard: &&Shard<SimDisk>| shard.group_views().any(|view| view.group == group && view.role == Role::Leader);
+        let leads = |shard: &&Shard| shard.group_views().any(|view| view.group == group && view.role == Role::Leader);
         let mut views = shards.filter(leads).filter_map(|shard| shard.membership(group));
         let Some(view) = views.next() else { return Some(format!("group {group} has no leader")) };
         let (voters, learners) = (newest.replicas(GroupId(group)), newest.learners(GroupId(group)));

@@ -214,7 +214,7 @@ impl World {
 fn goes_by(node: &SimNode, epoch: u64) -> bool {
     let has_kept = node.access.as_ref().is_none_or(|(kept, _)| *kept >= epoch);
     let runs_by = |process: &Process| {
-        let is_up_to_date = |shard: &Shard<_>| shard.access().epoch() >= epoch || shard.access().text().is_none();
+        let is_up_to_date = |shard: &Shard| shard.access().epoch() >= epoch || shard.access().text().is_none();
         process.hosts.iter().all(Option::is_some) && process.shards().all(is_up_to_date)
     };
     !node.may_start() && node.process.is_none() || has_kept && node.process.as_ref().is_none_or(runs_by)

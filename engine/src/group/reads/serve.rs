@@ -13,7 +13,7 @@
 //!   response. Once confirmed, it no longer needs that leader. It times out if nothing is applied for an election timeout.
 //! - A read that fails is always safe to repeat.
 
-use ringraft_net::internal::RequestTime;
+use ringraft_net::protocols::RequestTime;
 use ringraft_net::wire::{self, ArchivedRequest, Consistency, OutcomeRef};
 use ringraft_raft::{RaftCore, ReadError, Role};
 

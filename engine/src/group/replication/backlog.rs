@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 
 use ringraft_raft::{EntryId, Index, Message, NodeId};
-use ringraft_wal::{Disk, ReadTicket, record};
+use ringraft_wal::{ReadTicket, record};
 
 use super::EntrySender;
 use crate::ports::fatal::Fatal;
@@ -52,7 +52,7 @@ impl Backlog {
     }
 
     /// Starts to read the entries of the first message, unless the link is congested.
-    pub(super) fn start_read<D: Disk>(&mut self, leader: EntrySender<'_>, storage: &mut Storage<D>, peers: &Peers) {
+    pub(super) fn start_read(&mut self, leader: EntrySender<'_>, storage: &mut Storage, peers: &Peers) {
         if peers.is_congested(self.node) {
             return;
         }
@@ -65,12 +65,12 @@ impl Backlog {
     }
 
     /// Sends the messages that `records` cover, then those that the cache covers, and starts a read for the rest.
-    pub(super) fn on_read<D: Disk>(
+    pub(super) fn on_read(
         &mut self,
         ticket: ReadTicket,
         mut records: &[u8],
         leader: EntrySender<'_>,
-        storage: &mut Storage<D>,
+        storage: &mut Storage,
         peers: &mut Peers,
     ) {
         if self.reading.take_if(|reading| *reading == ticket).is_none() {
@@ -90,7 +90,7 @@ impl Backlog {
     }
 
     /// Sends the first messages if the cache covers them, and starts a read for the rest.
-    pub(super) fn resume<D: Disk>(&mut self, leader: EntrySender<'_>, storage: &mut Storage<D>, peers: &mut Peers) {
+    pub(super) fn resume(&mut self, leader: EntrySender<'_>, storage: &mut Storage, peers: &mut Peers) {
         while let Some(&message) = self.messages.front() {
             if !leader.send_cached(self.node, message, &storage.wal, peers) {
                 return self.start_read(leader, storage, peers);

@@ -16,20 +16,20 @@ mod full_log;
 
 use std::collections::VecDeque;
 
+use ringraft_net::status_report::{Counters, LossReport};
 use ringraft_raft::{
     AppendOutcome, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, InstallOutcome, Loss, Membership,
     Message, NodeId, ProgressState, Quiesced, RaftCore, Ready, Role, Term,
 };
-use ringraft_wal::{Disk, Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, WalError, record};
+use ringraft_wal::{Durable, EntryBytes, ReadTicket, SnapshotMark, Wal, WalError, record};
 
 use self::backlog::Backlog;
 use self::full_log::Relief;
 use super::membership::encode;
-use crate::metrics::readings::ShardCounters;
 use crate::ports::convert::Append;
 use crate::ports::fatal::Fatal;
 use crate::ports::io::{AppendPort, Proposed};
-use crate::ports::losses::{LossStatus, Losses};
+use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;
@@ -155,16 +155,16 @@ impl Replication {
     }
 
     /// This node's latest loss of entries since it started, once the note of it is durable.
-    pub(crate) fn lost<D: Disk>(&self, storage: &Storage<D>) -> Option<Loss> {
+    pub(crate) fn lost(&self, storage: &Storage) -> Option<Loss> {
         self.core.lost().filter(|_| self.is_loss_noted(storage))
     }
 
-    fn is_loss_noted<D: Disk>(&self, storage: &Storage<D>) -> bool {
+    fn is_loss_noted(&self, storage: &Storage) -> bool {
         self.loss_note.unwritten.is_none() && self.loss_note.sequence <= storage.wal.durable_sequence()
     }
 
     /// Whether the role is stable and nothing waits for the disk or for a link.
-    pub(super) fn is_idle<D: Disk>(&self, storage: &Storage<D>) -> bool {
+    pub(super) fn is_idle(&self, storage: &Storage) -> bool {
         matches!(self.core.role(), Role::Leader | Role::Follower)
             && !self.core.membership().is_joint()
             && !self.would_elect_itself()
@@ -182,14 +182,14 @@ impl Replication {
     }
 
     /// Ticks the core. The only voter of a group is not ticked while it has no space to lead, because it would win at once.
-    pub(super) fn tick<D: Disk>(&mut self, storage: &Storage<D>) {
+    pub(super) fn tick(&mut self, storage: &Storage) {
         if !self.would_elect_itself() || storage.has_space_to_lead() {
             self.core.tick();
         }
     }
 
     /// Ends a candidacy if the first entry of the term would not fit in the log. A full disk must not stop the node.
-    pub(super) fn withdraw_if_full<D: Disk>(&mut self, storage: &Storage<D>) {
+    pub(super) fn withdraw_if_full(&mut self, storage: &Storage) {
         if matches!(self.core.role(), Role::PreCandidate | Role::Candidate) && !storage.has_space_to_lead() {
             self.core.step_down();
         }
@@ -274,38 +274,34 @@ impl Replication {
     }
 
     /// The index after this replica's last entry in the oldest segment, if uncommitted entries keep that segment in use.
-    fn pinning_end<D: Disk>(&self, storage: &Storage<D>) -> Option<Index> {
+    fn pinning_end(&self, storage: &Storage) -> Option<Index> {
         let commit_index = self.core.commit_index();
         (commit_index < self.core.last().index).then(|| storage.pinning_end(self.group, commit_index))?
     }
 
     /// Takes the last reserve of a full log for a leader's new term, if that leader can free the oldest segment.
     /// Returns whether the term can be stored.
-    pub(super) fn make_space_for_term<D: Disk>(&self, storage: &mut Storage<D>) -> bool {
-        self.pinning_end(storage).is_some() && storage.wal.make_space_to_shrink(true, &mut storage.disk)
+    pub(super) fn make_space_for_term(&self, storage: &mut Storage) -> bool {
+        self.pinning_end(storage).is_some() && storage.wal.make_space_to_shrink(true, &mut *storage.disk)
     }
 
     /// Whether the log has space for the mark of a leader's snapshot. The last reserve is kept for a snapshot that
     /// replaces the entries which keep the log full.
-    pub(super) fn has_room_to_install<D: Disk>(&self, storage: &Storage<D>) -> bool {
+    pub(super) fn has_room_to_install(&self, storage: &Storage) -> bool {
         storage.wal.has_room_for_hard_state()
             || (self.pinning_end(storage).is_some() && storage.wal.has_room_for_snapshot_mark())
     }
 
     /// Shortens the checked records to the part that a full log takes (`full_log.rs`), and makes space for that part.
     /// Returns it with the bytes of its records, or `None` if the log takes nothing.
-    pub(super) fn shorten_for_full_log<D: Disk>(
-        &mut self,
-        append: &Append,
-        storage: &mut Storage<D>,
-    ) -> Option<(Relief, usize)> {
+    pub(super) fn shorten_for_full_log(&mut self, append: &Append, storage: &mut Storage) -> Option<(Relief, usize)> {
         let end = self.pinning_end(storage)?;
         let committed = self.committed_before.max(self.core.commit_index());
         let relief = Relief::of(&self.core, append, &self.checked.metas, committed, end)?;
 
         let changes_term = append.term > self.core.term();
         let needs_space = changes_term || relief.writes();
-        if needs_space && !storage.wal.make_space_to_shrink(changes_term, &mut storage.disk) {
+        if needs_space && !storage.wal.make_space_to_shrink(changes_term, &mut *storage.disk) {
             return None;
         }
 
@@ -318,9 +314,9 @@ impl Replication {
 
     /// Drops the entries after this replica's own `noop`. The WAL has no record for that, but an entry replaces all
     /// entries from its index on, so the no-op is written again.
-    pub(super) fn cut_after<D: Disk>(&mut self, noop: EntryId, storage: &mut Storage<D>) {
+    pub(super) fn cut_after(&mut self, noop: EntryId, storage: &mut Storage) {
         self.core.drop_entries_after(noop.index);
-        match storage.wal.begin_entry(self.group.0, noop.term, noop.index, 0, &mut storage.disk) {
+        match storage.wal.begin_entry(self.group.0, noop.term, noop.index, 0, &mut *storage.disk) {
             Ok(()) => self.flush_mark = storage.wal.finish_entry(0).sequence,
             Err(error) => storage.fail(Fatal::Wal(error.to_string())),
         }
@@ -337,30 +333,26 @@ impl Replication {
     }
 
     /// Appends the term and the vote.
-    pub(super) fn append_hard_state<D: Disk>(&mut self, hard_state: HardState, storage: &mut Storage<D>) {
+    pub(super) fn append_hard_state(&mut self, hard_state: HardState, storage: &mut Storage) {
         let voted_for = hard_state.voted_for.map(|node| node.0);
-        match storage.wal.append_hard_state(self.group.0, hard_state.current_term, voted_for, &mut storage.disk) {
+        match storage.wal.append_hard_state(self.group.0, hard_state.current_term, voted_for, &mut *storage.disk) {
             Ok(accepted) => self.flush_mark = accepted.sequence,
             Err(error) => storage.fail(Fatal::Wal(error.to_string())),
         }
     }
 
     /// Appends the mark that names a finished snapshot file.
-    pub(super) fn append_mark<D: Disk>(
-        &mut self,
-        mark: SnapshotMark,
-        storage: &mut Storage<D>,
-    ) -> Result<(), WalError> {
-        self.flush_mark = storage.wal.append_snapshot_mark(self.group.0, mark, &mut storage.disk)?.sequence;
+    pub(super) fn append_mark(&mut self, mark: SnapshotMark, storage: &mut Storage) -> Result<(), WalError> {
+        self.flush_mark = storage.wal.append_snapshot_mark(self.group.0, mark, &mut *storage.disk)?.sequence;
         Ok(())
     }
 
     /// Appends a leader's records unchanged.
-    pub(super) fn append_records<D: Disk>(&mut self, mut records: &[u8], port: &mut AppendPort<'_, D>) {
+    pub(super) fn append_records(&mut self, mut records: &[u8], port: &mut AppendPort<'_>) {
         while !records.is_empty() {
             let (bytes, rest) = records.split_at(record::padded_record_length(records));
             port.entry_begun(self.group, record::header(bytes).index);
-            match port.storage.wal.append_verified(bytes, &mut port.storage.disk) {
+            match port.storage.wal.append_verified(bytes, &mut *port.storage.disk) {
                 Ok(accepted) => self.flush_mark = accepted.sequence,
                 Err(error) => return port.storage.fail(Fatal::Wal(error.to_string())),
             }
@@ -370,15 +362,15 @@ impl Replication {
     }
 
     /// Appends an entry of this leader. `fill` puts exactly `size.payload_bytes` bytes into the WAL.
-    pub(super) fn append_entry<D: Disk>(
+    pub(super) fn append_entry(
         &mut self,
         id: EntryId,
         size: EntrySize,
-        port: &mut AppendPort<'_, D>,
-        fill: impl FnOnce(&mut Wal<D>, Proposed),
+        port: &mut AppendPort<'_>,
+        fill: impl FnOnce(&mut Wal, Proposed),
     ) {
         let Storage { wal, disk, .. } = port.storage;
-        if let Err(error) = wal.begin_entry(self.group.0, id.term, id.index, size.payload_bytes, disk) {
+        if let Err(error) = wal.begin_entry(self.group.0, id.term, id.index, size.payload_bytes, disk.as_mut()) {
             return port.storage.fail(Fatal::Wal(error.to_string()));
         }
         let proposed = port.entry_begun(self.group, id.index);
@@ -391,10 +383,10 @@ impl Replication {
 
     /// Proposes a configuration and appends its entry. Returns `None` if the core refuses it or the log has no space; a
     /// later tick then tries again.
-    pub(super) fn append_membership<D: Disk>(
+    pub(super) fn append_membership(
         &mut self,
         membership: &Membership,
-        port: &mut AppendPort<'_, D>,
+        port: &mut AppendPort<'_>,
     ) -> Option<(EntryId, Proposed)> {
         let payload = encode::encode(membership).ok()?;
         let length = record::padded_length(payload.len());
@@ -403,7 +395,7 @@ impl Replication {
         }
         let id = self.core.propose_membership(length as u32, membership.clone()).ok()?;
         let proposed = port.entry_begun(self.group, id.index);
-        match port.storage.wal.append_membership(self.group.0, id.term, id.index, &payload, &mut port.storage.disk) {
+        match port.storage.wal.append_membership(self.group.0, id.term, id.index, &payload, &mut *port.storage.disk) {
             Ok(accepted) => self.flush_mark = accepted.sequence,
             Err(error) => port.storage.fail(Fatal::Wal(error.to_string())),
         }
@@ -413,12 +405,12 @@ impl Replication {
     }
 
     /// Appends the note of this node's own loss, if `ready` has one, and reports all losses to the operator.
-    pub(super) fn note_losses<D: Disk>(
+    pub(super) fn note_losses(
         &mut self,
         ready: &mut Ready,
-        storage: &mut Storage<D>,
+        storage: &mut Storage,
         losses: &mut Losses,
-        counters: &mut ShardCounters,
+        counters: &mut Counters,
     ) {
         if ready.votes_from.is_some() {
             self.loss_note.unwritten = ready.votes_from;
@@ -426,7 +418,7 @@ impl Replication {
         }
         for Loss { node, first, last } in ready.losses.drain(..) {
             counters.losses_of_followers += u64::from(node != self.core.config().id);
-            losses.push(LossStatus {
+            losses.push(LossReport {
                 group: self.group.0,
                 node: node.0,
                 first_index: first.min(last),
@@ -436,9 +428,9 @@ impl Replication {
     }
 
     /// Appends the note of a loss if one is unwritten. If the disk is full, the next tick tries again.
-    pub(super) fn append_loss_note<D: Disk>(&mut self, storage: &mut Storage<D>) {
+    pub(super) fn append_loss_note(&mut self, storage: &mut Storage) {
         let Some(EntryId { term, index }) = self.loss_note.unwritten else { return };
-        match storage.wal.note_loss(self.group.0, term, index, &mut storage.disk) {
+        match storage.wal.note_loss(self.group.0, term, index, &mut *storage.disk) {
             Ok(accepted) => {
                 self.flush_mark = accepted.sequence;
                 self.loss_note = LossNote { unwritten: None, sequence: accepted.sequence };
@@ -449,7 +441,7 @@ impl Replication {
     }
 
     /// Reports to the core which records are durable now. Returns `false` if they belong to a replica that was dropped.
-    pub(super) fn on_durable<D: Disk>(&mut self, durable: &Durable, storage: &Storage<D>) -> bool {
+    pub(super) fn on_durable(&mut self, durable: &Durable, storage: &Storage) -> bool {
         if durable.sequence < self.first_sequence {
             return false;
         }
@@ -476,7 +468,7 @@ impl Replication {
     }
 
     /// Sends the messages of `ready`. Those that promise durability wait until the replica's newest record is flushed.
-    pub(super) fn send_ready<D: Disk>(&mut self, ready: &mut Ready, storage: &mut Storage<D>, peers: &mut Peers) {
+    pub(super) fn send_ready(&mut self, ready: &mut Ready, storage: &mut Storage, peers: &mut Peers) {
         for (to, message) in ready.messages.drain(..) {
             if self.is_loss_noted(storage) {
                 self.send(to, message, storage, peers);
@@ -503,7 +495,7 @@ impl Replication {
     }
 
     /// Sends the messages whose flush has completed.
-    pub(super) fn send_flushed<D: Disk>(&mut self, storage: &mut Storage<D>, peers: &mut Peers) {
+    pub(super) fn send_flushed(&mut self, storage: &mut Storage, peers: &mut Peers) {
         let durable = storage.wal.durable_sequence();
         while let Some(flushed) = self.after_flush.pop_front_if(|first| first.sequence <= durable) {
             self.send(flushed.to, flushed.message, storage, peers);
@@ -511,7 +503,7 @@ impl Replication {
     }
 
     /// Puts one message on the link to `to`. Entries that have left the WAL's cache go through the follower's backlog.
-    fn send<D: Disk>(&mut self, to: NodeId, message: Message, storage: &mut Storage<D>, peers: &mut Peers) {
+    fn send(&mut self, to: NodeId, message: Message, storage: &mut Storage, peers: &mut Peers) {
         let Message::AppendEntries { count: 1.., .. } = message else {
             return peers.send(to, self.group, &message);
         };
@@ -529,12 +521,12 @@ impl Replication {
     }
 
     /// Sends the entries that were read from the disk for `follower`.
-    pub(super) fn on_read<D: Disk>(
+    pub(super) fn on_read(
         &mut self,
         follower: NodeId,
         ticket: ReadTicket,
         records: &[u8],
-        storage: &mut Storage<D>,
+        storage: &mut Storage,
         peers: &mut Peers,
     ) {
         if let Some(backlog) = self.backlogs.iter_mut().find(|backlog| backlog.node == follower) {
@@ -543,7 +535,7 @@ impl Replication {
     }
 
     /// Continues the backlogs that paused because their link was congested.
-    pub(super) fn resume_backlogs<D: Disk>(&mut self, storage: &mut Storage<D>, peers: &mut Peers) {
+    pub(super) fn resume_backlogs(&mut self, storage: &mut Storage, peers: &mut Peers) {
         for backlog in self.backlogs.iter_mut().filter(|backlog| backlog.is_paused()) {
             backlog.resume(EntrySender { group: self.group, core: &self.core }, storage, peers);
         }
@@ -567,7 +559,7 @@ impl Replication {
 
     /// Removes the entries up to `index` from the core and the WAL. A follower that still waits for some of them will get
     /// a snapshot.
-    pub(super) fn compact<D: Disk>(&mut self, index: Index, storage: &mut Storage<D>) {
+    pub(super) fn compact(&mut self, index: Index, storage: &mut Storage) {
         if index >= self.core.first_index() {
             self.core.compact(index);
             for backlog in self.backlogs.extract_if(.., |backlog| backlog.starts_before(index)) {
@@ -605,7 +597,7 @@ impl EntrySender<'_> {
 
     /// Sends the entries of `message` straight from the WAL's cache. Returns `false`, and sends nothing, if some of them are
     /// only on the disk, or if they would crowd out the entries of other groups on a congested link.
-    fn send_cached<D: Disk>(self, to: NodeId, message: Message, wal: &Wal<D>, peers: &mut Peers) -> bool {
+    fn send_cached(self, to: NodeId, message: Message, wal: &Wal, peers: &mut Peers) -> bool {
         let Message::AppendEntries { term, prev, count, .. } = message else { return true };
         if !self.leads_in(term) {
             return true;

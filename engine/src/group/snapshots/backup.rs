@@ -8,7 +8,7 @@
 
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::Index;
-use ringraft_wal::{Disk, Done, SnapshotDone, Ticket};
+use ringraft_wal::{Done, SnapshotDone, Ticket};
 
 use super::catalog::Catalog;
 use crate::ports::clients::{Clients, Requester};
@@ -70,13 +70,13 @@ impl BackupReaders {
 
     /// Adds a request for the piece at `offset` of the snapshot `index`.
     /// Refuses it if there is no such piece, the reader did not start at 0, or there are too many readers.
-    pub(super) fn add<D: Disk>(
+    pub(super) fn add(
         &mut self,
         index: Index,
         offset: u64,
         requester: Requester,
         catalog: &Catalog,
-        storage: &Storage<D>,
+        storage: &Storage,
     ) -> Handled {
         let group = catalog.group.0;
         let continues = |reader: &BackupReader| reader.requester.connection == requester.connection && !reader.waits();
@@ -106,7 +106,7 @@ impl BackupReaders {
     }
 
     /// The position in `readers` of a reader whose piece the budget allows.
-    pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
+    pub(super) fn ready(&self, port: &SnapshotPort<'_>) -> Option<usize> {
         self.readers
             .iter()
             .position(|reader| reader.stage == PieceStage::Requested)
@@ -114,7 +114,7 @@ impl BackupReaders {
     }
 
     /// Starts to read the piece of a reader that is ready. Returns the work done, in bytes.
-    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_>) -> u64 {
         let Some(reader) = self.ready(port).map(|at| &mut self.readers[at]) else { return 0 };
         let length = (reader.file_bytes - reader.offset).min(PIECE_BYTES);
         let started = port.storage.start_file_operation(FileOwner::Backup, |wal, disk| {
@@ -128,7 +128,7 @@ impl BackupReaders {
     }
 
     /// Replies with a piece that was read.
-    pub(super) fn on_read(&mut self, done: &SnapshotDone<impl AsRef<[u8]>>, replies: &mut Replies<'_>) {
+    pub(super) fn on_read(&mut self, done: &SnapshotDone, replies: &mut Replies<'_>) {
         let reads = |reader: &BackupReader| reader.stage == PieceStage::Reading(done.ticket);
         let Some(at) = self.readers.iter().position(reads) else { return };
         let BackupReader { requester, index, offset, file_bytes, .. } = self.readers[at];

@@ -1,7 +1,7 @@
 //! The snapshot files of a replica, and the decision when the next one is due.
 
 use ringraft_raft::{GroupId, Index, RaftCore};
-use ringraft_wal::{Disk, SnapshotName};
+use ringraft_wal::SnapshotName;
 
 use crate::group::apply::AppliedState;
 use crate::group::rules;
@@ -59,7 +59,7 @@ impl Catalog {
     }
 
     pub(super) fn operator_timeout_ticks(&self) -> u32 {
-        self.settings.patience_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
+        self.settings.timeout_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
     }
 
     pub(super) fn is_due(&self, state: &AppliedState) -> bool {
@@ -79,12 +79,7 @@ impl Catalog {
 
     /// Whether a snapshot that is due waits for the snapshots of other replicas. Called on each tick.
     /// It waits at most for the operator's timeout, and not at all if the log has grown far beyond its limit.
-    pub(super) fn postpones<D: Disk>(
-        &mut self,
-        core: &RaftCore,
-        state: &AppliedState,
-        port: &SnapshotPort<'_, D>,
-    ) -> bool {
+    pub(super) fn postpones(&mut self, core: &RaftCore, state: &AppliedState, port: &SnapshotPort<'_>) -> bool {
         let (me, voters) = (core.config().id, core.membership().voters());
         self.postponed.ticks = self.postponed.ticks.saturating_add(1);
         let is_overdue =
@@ -114,18 +109,18 @@ impl Catalog {
     }
 
     /// Whether a snapshot file is obsolete, because the log can no longer be replayed from it.
-    pub(super) fn has_obsolete<D: Disk>(&self, storage: &Storage<D>) -> bool {
+    pub(super) fn has_obsolete(&self, storage: &Storage) -> bool {
         let marks = storage.wal.continued_marks(self.group.0);
         self.files.iter().any(|index| !rules::is_snapshot_needed(*index, marks))
     }
 
     /// Removes one obsolete file that is not in use.
-    pub(super) fn remove_obsolete<D: Disk>(&mut self, is_in_use: impl Fn(Index) -> bool, storage: &mut Storage<D>) {
+    pub(super) fn remove_obsolete(&mut self, is_in_use: impl Fn(Index) -> bool, storage: &mut Storage) {
         let marks = storage.wal.continued_marks(self.group.0);
         let is_free = |index: &Index| !rules::is_snapshot_needed(*index, marks) && !is_in_use(*index);
         let Some(at) = self.files.iter().position(is_free) else { return };
         // The WAL refuses while an operation on the file or a mark is in flight. A later tick then tries again.
-        if storage.wal.remove_snapshot(self.name(self.files[at]), false, &mut storage.disk).is_ok() {
+        if storage.wal.remove_snapshot(self.name(self.files[at]), false, &mut *storage.disk).is_ok() {
             self.files.remove(at);
         }
     }

@@ -13,7 +13,6 @@
 //! as disk and memory allow (`shard/resources/shrinking.rs`).
 
 use ringraft_raft::Index;
-use ringraft_wal::Disk;
 
 use super::catalog::Catalog;
 use super::send::SnapshotSender;
@@ -44,13 +43,13 @@ impl Compaction {
     }
 
     /// Cuts as much of the allowed part as no member needs.
-    pub(super) fn run<D: Disk>(
+    pub(super) fn run(
         &mut self,
         catalog: &Catalog,
         sender: &SnapshotSender,
         replication: &mut Replication,
         applied: Index,
-        storage: &mut Storage<D>,
+        storage: &mut Storage,
     ) {
         let Some(allowed) = self.deferred else { return };
         let unneeded = if storage.wal.stats().disk_full {
@@ -59,7 +58,7 @@ impl Compaction {
             let snapshot_bytes = storage.wal.snapshot_marks(catalog.group.0).last().map_or(0, |mark| mark.file_bytes);
             let bytes_max = rules::log_bytes_kept(sender.is_any_recovering(), snapshot_bytes);
             let sent_to = |node| sender.index_for(node);
-            replication.core.compactable(allowed, sent_to, catalog.settings.patience_ticks, bytes_max)
+            replication.core.compactable(allowed, sent_to, catalog.settings.timeout_ticks, bytes_max)
         };
         self.deferred = (unneeded < allowed).then_some(allowed);
         cut_log(unneeded, replication, applied, storage);
@@ -67,6 +66,6 @@ impl Compaction {
 }
 
 /// Cuts the log up to `index`, which a durable snapshot covers. Entries that are not applied yet stay.
-pub(super) fn cut_log<D: Disk>(index: Index, replication: &mut Replication, applied: Index, storage: &mut Storage<D>) {
+pub(super) fn cut_log(index: Index, replication: &mut Replication, applied: Index, storage: &mut Storage) {
     replication.compact(index.min(applied).min(replication.core.commit_index()), storage);
 }

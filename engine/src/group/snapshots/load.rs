@@ -7,7 +7,7 @@
 //!   as it would at a start.
 
 use ringraft_raft::Index;
-use ringraft_wal::{Disk, DiskError, Done, SnapshotDone, Ticket};
+use ringraft_wal::{DiskError, Done, SnapshotDone, Ticket};
 
 use super::catalog::Catalog;
 use crate::capacity::{Capacity, Ceiling};
@@ -86,7 +86,7 @@ impl SnapshotLoader {
     }
 
     /// Starts to read the next piece, and returns the work. If the WAL is busy, the next turn tries again.
-    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, storage: &mut Storage<D>) -> u64 {
+    pub(super) fn slice(&mut self, catalog: &Catalog, storage: &mut Storage) -> u64 {
         let mark = storage.wal.snapshot_marks(catalog.group.0).iter().find(|mark| mark.index == self.index);
         self.file_bytes = mark.map_or(self.file_bytes, |mark| mark.file_bytes);
         let length = (self.file_bytes - self.offset).min(catalog.settings.chunk_bytes.get() as u64) as usize;
@@ -101,10 +101,7 @@ impl SnapshotLoader {
     ///
     /// # Errors
     /// The file cannot be read, or is damaged.
-    pub(super) fn on_read(
-        loading: &mut Option<Box<Self>>,
-        done: &SnapshotDone<impl AsRef<[u8]>>,
-    ) -> Result<Option<StateMachine>, Fatal> {
+    pub(super) fn on_read(loading: &mut Option<Box<Self>>, done: &SnapshotDone) -> Result<Option<StateMachine>, Fatal> {
         let Some(loader) = loading.as_mut().filter(|loader| loader.reading == Some(done.ticket)) else {
             return Ok(None); // a newer snapshot was installed
         };

@@ -31,7 +31,7 @@ mod take;
 
 use ringraft_net::wire::{AdminRefusal, AdminReply, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role};
-use ringraft_wal::{Disk, SnapshotDone, SnapshotMark};
+use ringraft_wal::{SnapshotDone, SnapshotMark};
 
 use self::backup::BackupReaders;
 use self::catalog::{Catalog, Postponed};
@@ -129,7 +129,7 @@ impl Snapshots {
         self.loader = SnapshotLoader::of(machine, &self.catalog);
     }
 
-    fn stop_loading<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) {
+    fn stop_loading(&mut self, port: &mut SnapshotPort<'_>) {
         self.loader.take().into_iter().for_each(|loader| port.background.free(loader.into_leftovers()));
     }
 
@@ -161,7 +161,7 @@ impl Snapshots {
     }
 
     /// Whether a backup reads a file that could be removed otherwise.
-    pub(crate) fn are_held_by_backup<D: Disk>(&self, storage: &Storage<D>) -> bool {
+    pub(crate) fn are_held_by_backup(&self, storage: &Storage) -> bool {
         let marks = storage.wal.continued_marks(self.catalog.group.0);
         self.catalog.files.iter().any(|index| self.backups.uses(*index) && !rules::is_snapshot_needed(*index, marks))
     }
@@ -173,7 +173,7 @@ impl Snapshots {
 
     /// The number of snapshot files, including unfinished ones, and their estimated total bytes. A file without a mark
     /// is assumed to have `state_bytes`.
-    pub(crate) fn files<D: Disk>(&self, state_bytes: u64, storage: &Storage<D>) -> (usize, u64) {
+    pub(crate) fn files(&self, state_bytes: u64, storage: &Storage) -> (usize, u64) {
         let marks = storage.wal.snapshot_marks(self.catalog.group.0);
         let bytes =
             |index: Index| marks.iter().find(|mark| mark.index == index).map_or(state_bytes, |mark| mark.file_bytes);
@@ -217,7 +217,7 @@ impl Snapshots {
     }
 
     /// Whether a tick would have nothing to do here.
-    pub(super) fn are_idle<D: Disk>(&self, state: &AppliedState, storage: &Storage<D>) -> bool {
+    pub(super) fn are_idle(&self, state: &AppliedState, storage: &Storage) -> bool {
         !self.want_turn()
             && self.receiver.index().is_none()
             && !self.sender.has_wishes()
@@ -232,10 +232,10 @@ impl Snapshots {
     }
 
     /// Counts timeouts, and aborts the transfers to followers that do not answer.
-    pub(super) fn tick_timeouts<D: Disk>(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn tick_timeouts(&mut self, core: &mut RaftCore, port: &mut SnapshotPort<'_>) {
         self.catalog.pause_ticks = self.catalog.pause_ticks.saturating_sub(1);
         self.sender.tick(&self.catalog, core, port);
-        self.receiver.tick(self.catalog.settings.patience_ticks, port);
+        self.receiver.tick(self.catalog.settings.timeout_ticks, port);
     }
 
     /// Replies to operators. A durable snapshot covers the entries up to `durable`.
@@ -246,12 +246,7 @@ impl Snapshots {
     }
 
     /// Sets memory aside for a hollow state, and serves the followers that are starved.
-    pub(super) fn tick_memory<D: Disk>(
-        &mut self,
-        core: &mut RaftCore,
-        state: &AppliedState,
-        port: &mut SnapshotPort<'_, D>,
-    ) {
+    pub(super) fn tick_memory(&mut self, core: &mut RaftCore, state: &AppliedState, port: &mut SnapshotPort<'_>) {
         if let Some(loader) = &mut self.loader {
             loader.reserve(state.memory.ceiling(loader.index()), port.capacity);
         }
@@ -260,11 +255,11 @@ impl Snapshots {
     }
 
     /// Removes an old file, compacts the log, and starts a snapshot if one is due.
-    pub(super) fn tick_files<D: Disk>(
+    pub(super) fn tick_files(
         &mut self,
         replication: &mut Replication,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         let written = [self.taker.index(), self.receiver.index(), self.loader.as_ref().map(|loader| loader.index())];
         let is_in_use = |index| written.contains(&Some(index)) || self.sender.uses(index) || self.backups.uses(index);
@@ -300,11 +295,11 @@ impl Snapshots {
     }
 
     /// Appends the mark of a finished snapshot, and offers the scheduler the slices that could run now.
-    pub(super) fn offer<D: Disk>(
+    pub(super) fn offer(
         &mut self,
         replication: &mut Replication,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.taker.proceed(&mut self.catalog, replication, &mut state.machine, port);
         let loads = self.receiver.has_chunk() || self.loader.as_ref().is_some_and(|loader| loader.may_read());
@@ -320,12 +315,12 @@ impl Snapshots {
     }
 
     /// Runs a slice that was offered, and returns its work.
-    pub(super) fn slice<D: Disk>(
+    pub(super) fn slice(
         &mut self,
         task: Task,
         core: &RaftCore,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> u64 {
         match (task, self.loader.as_mut().filter(|loader| loader.may_read())) {
             (Task::Snapshot, _) => self.taker.slice(&mut self.catalog, &mut state.machine, port),
@@ -338,34 +333,34 @@ impl Snapshots {
 
     /// Loads a piece that was read from the snapshot file of a hollow state. Returns whether the state now has all its
     /// keys.
-    pub(super) fn on_loader_done<D: Disk>(
+    pub(super) fn on_loader_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         let loaded = SnapshotLoader::on_read(&mut self.loader, done).map_err(|fatal| port.storage.fail(fatal));
         loaded.ok().flatten().map(|machine| port.background.free(state.replace(machine))).is_some()
     }
 
     /// Handles a completed write to the snapshot that is being taken.
-    pub(super) fn on_taker_done<D: Disk>(
+    pub(super) fn on_taker_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         replication: &mut Replication,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.taker.on_done(done, &mut self.catalog, replication, &mut state.machine, port);
     }
 
     /// The mark of the snapshot `index` is durable. The log is compacted up to the snapshot before it.
-    pub(super) fn on_mark_durable<D: Disk>(
+    pub(super) fn on_mark_durable(
         &mut self,
         index: Index,
         replication: &mut Replication,
         applied: Index,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.taker.on_mark_durable(index, port);
         if let [older, _] = *port.storage.wal.snapshot_marks(self.catalog.group.0) {
@@ -378,12 +373,7 @@ impl Snapshots {
     ///
     /// Entries that were kept for lagging members go first. Otherwise a new snapshot is requested. If the newest one
     /// already covers everything, the log is compacted up to it.
-    pub(crate) fn release_log<D: Disk>(
-        &mut self,
-        replication: &mut Replication,
-        applied: Index,
-        storage: &mut Storage<D>,
-    ) {
+    pub(crate) fn release_log(&mut self, replication: &mut Replication, applied: Index, storage: &mut Storage) {
         if let Some(index) = self.compaction.take_deferred() {
             return compact::cut_log(index, replication, applied, storage);
         }
@@ -412,12 +402,12 @@ impl Snapshots {
     }
 
     /// Starts to send a snapshot to `to`, because the core has asked for that.
-    pub(super) fn start_sending<D: Disk>(
+    pub(super) fn start_sending(
         &mut self,
         to: NodeId,
         core: &mut RaftCore,
         applied: Index,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.sender.start(to, &self.catalog, core, applied, port);
     }
@@ -428,34 +418,34 @@ impl Snapshots {
     }
 
     /// Sends the chunk that was read for a follower. Returns whether the core was notified that the transfer has ended.
-    pub(super) fn on_sender_done<D: Disk>(
+    pub(super) fn on_sender_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         core: &mut RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         self.sender.on_read(done, &mut self.catalog, core, port)
     }
 
     /// Takes a follower's answer to a chunk. Returns whether the core was notified that the transfer has ended.
-    pub(super) fn on_answer<D: Disk>(
+    pub(super) fn on_answer(
         &mut self,
         from: NodeId,
         answer: &SnapshotAnswer,
         core: &mut RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         self.sender.on_answer(from, answer, &mut self.catalog, core, port)
     }
 
     /// Takes a chunk of a leader's snapshot. If the log already holds the snapshot's last entry, the transfer ends at
     /// once, unless the replica lacks the memory to apply the log up to that entry.
-    pub(super) fn on_chunk<D: Disk>(
+    pub(super) fn on_chunk(
         &mut self,
         received: &ReceivedChunk<'_>,
         core: &mut RaftCore,
         state: &AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> Option<Installed> {
         let ReceivedChunk { from, piece, chunk } = *received;
         let (last, term) = (EntryId { term: piece.last_term, index: piece.last_index }, core.term());
@@ -493,28 +483,28 @@ impl Snapshots {
 
     /// Whether this node has no free memory, and the group's current state is too large for this replica. The replica
     /// then ignores the snapshot and keeps its old state.
-    fn is_outgrown<D: Disk>(&self, state: &AppliedState, port: &SnapshotPort<'_, D>) -> bool {
+    fn is_outgrown(&self, state: &AppliedState, port: &SnapshotPort<'_>) -> bool {
         let bytes_max = port.capacity.largest_state_bytes(self.footprint(state.machine()).claimed_bytes);
         port.capacity.health().free_memory_bytes <= 0
             && port.peers.table.newest_state(self.catalog.group).is_some_and(|newest| newest.data_bytes > bytes_max)
     }
 
     /// Handles a completed write to the snapshot that is being received. Returns whether it can be installed now.
-    pub(super) fn on_receiver_done<D: Disk>(
+    pub(super) fn on_receiver_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         core: &RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         self.receiver.on_done(done, &mut self.catalog, core.term(), port)
     }
 
     /// Replaces the state, and the log if need be, with the received snapshot, if one is complete and the WAL has space for its mark.
-    pub(super) fn install<D: Disk>(
+    pub(super) fn install(
         &mut self,
         replication: &mut Replication,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> Option<Installed> {
         let (offer, loaded) = self.receiver.take_complete(replication, port)?;
         let replaces_log = replication.install(offer.from, offer.term, offer.last, loaded.members);
@@ -550,11 +540,11 @@ impl Snapshots {
     }
 
     /// Lets the requests go on for which this replica has caught up, and returns the replies that are due.
-    pub(super) fn tick_catching_up<D: Disk>(
+    pub(super) fn tick_catching_up(
         &mut self,
         core: &RaftCore,
         applied: Index,
-        storage: &Storage<D>,
+        storage: &Storage,
         clients: &Clients,
     ) -> Vec<(Requester, AdminReply)> {
         let mut replies = Vec::new();
@@ -580,12 +570,12 @@ impl Snapshots {
     }
 
     /// Takes an operator's request for a snapshot. Replies at once if a durable snapshot already covers it.
-    pub(crate) fn request<D: Disk>(
+    pub(crate) fn request(
         &mut self,
         purpose: Purpose,
         requester: Requester,
         applied: Index,
-        storage: &Storage<D>,
+        storage: &Storage,
     ) -> Handled {
         let index = purpose.index(applied);
         let durable = storage.durable_snapshot_index(self.catalog.group);
@@ -600,18 +590,18 @@ impl Snapshots {
     }
 
     /// Takes an operator's request for the piece at `offset` of the snapshot `index`.
-    pub(crate) fn read_backup<D: Disk>(
+    pub(crate) fn read_backup(
         &mut self,
         index: Index,
         offset: u64,
         requester: Requester,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> Handled {
         self.backups.add(index, offset, requester, &self.catalog, port.storage)
     }
 
     /// Replies with the piece that was read for an operator.
-    pub(super) fn on_backup_done(&mut self, done: &SnapshotDone<impl AsRef<[u8]>>, replies: &mut Replies<'_>) {
+    pub(super) fn on_backup_done(&mut self, done: &SnapshotDone, replies: &mut Replies<'_>) {
         self.backups.on_read(done, replies);
     }
 
@@ -625,11 +615,7 @@ impl Snapshots {
     }
 
     /// Discards unfinished files, because the node drops this replica. Returns the indexes of the finished ones.
-    pub(super) fn close_files<D: Disk>(
-        &mut self,
-        state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
-    ) -> Vec<Index> {
+    pub(super) fn close_files(&mut self, state: &mut AppliedState, port: &mut SnapshotPort<'_>) -> Vec<Index> {
         self.taker.abort(&mut self.catalog, &mut state.machine, port);
         self.receiver.discard(port);
         self.stop_loading(port);

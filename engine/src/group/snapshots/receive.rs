@@ -13,8 +13,7 @@
 
 use std::collections::VecDeque;
 
-use ringraft_net::internal::{SNAPSHOT_WINDOW_BYTES, STATE_BYTES_MAX};
-use ringraft_net::wire::SnapshotAnswer;
+use ringraft_net::wire::{SNAPSHOT_WINDOW_BYTES, STATE_BYTES_MAX, SnapshotAnswer};
 use ringraft_raft::{EntryId, GroupId, Index, Membership, NodeId, Term};
 use ringraft_wal::{Disk, SnapshotDone, SnapshotMark, SnapshotName, Ticket, Wal};
 
@@ -123,12 +122,7 @@ enum ReceiveError {
 
 impl Receiving {
     /// Verifies a chunk and adds it to the new state.
-    fn load<D: Disk>(
-        &mut self,
-        chunk: &[u8],
-        catalog: &Catalog,
-        port: &mut SnapshotPort<'_, D>,
-    ) -> Result<(), ReceiveError> {
+    fn load(&mut self, chunk: &[u8], catalog: &Catalog, port: &mut SnapshotPort<'_>) -> Result<(), ReceiveError> {
         match self.reader.take(chunk)? {
             Chunk::Head(head) if head.state.last == self.offer.last => {
                 let loader = StateLoader::new(catalog.group, catalog.limits, head.state);
@@ -147,11 +141,11 @@ impl Receiving {
     }
 
     /// Makes a complete file durable, and then verifies the state as a whole. Returns the new stage.
-    fn conclude<D: Disk>(
+    fn conclude(
         &mut self,
         file: FileStage,
         catalog: &mut Catalog,
-        storage: &mut Storage<D>,
+        storage: &mut Storage,
     ) -> Result<ReceiveStage, ReceiveError> {
         if !rules::may_install(file) {
             let started =
@@ -193,7 +187,7 @@ impl SnapshotReceiver {
 
     /// Counts one tick, and discards a transfer that its leader has abandoned, because it holds memory and blocks
     /// this replica's own snapshots.
-    pub(super) fn tick<D: Disk>(&mut self, timeout_ticks: u32, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn tick(&mut self, timeout_ticks: u32, port: &mut SnapshotPort<'_>) {
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let waits = matches!(self.receiving, Some(Receiving { stage: ReceiveStage::Waiting, .. }));
         // Wait three times as long as the sender does, so that a leader that retries can resume the transfer.
@@ -212,13 +206,13 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// The answer for the leader, if the chunk is of no use now.
-    pub(super) fn select<D: Disk>(
+    pub(super) fn select(
         &mut self,
         offer: SnapshotOffer,
         offset: u64,
         taking: Option<Index>,
         catalog: &Catalog,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> Result<(), NextOffset> {
         match &self.receiving {
             Some(current) if current.offer == offer => return Ok(()),
@@ -269,14 +263,14 @@ impl SnapshotReceiver {
 
     /// Loads the next queued chunk and starts to write it. Returns the work done, in bytes. The leader is answered when
     /// the write completes.
-    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, term: Term, port: &mut SnapshotPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, catalog: &Catalog, term: Term, port: &mut SnapshotPort<'_>) -> u64 {
         let before_bytes = self.held_bytes();
         self.silent_ticks = 0;
         let Some(receiving @ Receiving { stage: ReceiveStage::Waiting, .. }) = &mut self.receiving else { return 0 };
         let Some(chunk) = receiving.queued.pop_front() else { return 0 };
         let Receiving { offer, name, offset, .. } = *receiving;
         let started = receiving.load(&chunk, catalog, port).and_then(|()| {
-            let write = |wal: &mut Wal<D>, disk: &mut D| wal.write_snapshot(name, offset, &chunk, disk);
+            let write = |wal: &mut Wal, disk: &mut dyn Disk| wal.write_snapshot(name, offset, &chunk, disk);
             Ok(port.storage.start_file_operation(FileOwner::Receiver, write)?)
         });
         match started {
@@ -288,12 +282,12 @@ impl SnapshotReceiver {
     }
 
     /// Continues after a chunk was written or the file was finished. Returns whether the snapshot has become complete.
-    pub(super) fn on_done<D: Disk>(
+    pub(super) fn on_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         catalog: &mut Catalog,
         term: Term,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         let Some(receiving) = &mut self.receiving else { return false };
         let (written, file) = match receiving.stage {
@@ -327,10 +321,10 @@ impl SnapshotReceiver {
     }
 
     /// Takes the snapshot out if it is complete and the log has space for its mark.
-    pub(super) fn take_complete<D: Disk>(
+    pub(super) fn take_complete(
         &mut self,
         replication: &Replication,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> Option<(SnapshotOffer, ReceivedSnapshot)> {
         let has_room = || replication.has_room_to_install(port.storage);
         match self.receiving.take_if(|receiving| matches!(receiving.stage, ReceiveStage::Complete(_)) && has_room())? {
@@ -344,7 +338,7 @@ impl SnapshotReceiver {
     }
 
     /// Discards a snapshot that is invalid or cannot be written. Returns the answer that makes the leader try again later.
-    fn fail<D: Disk>(&mut self, why: &str, port: &mut SnapshotPort<'_, D>) -> NextOffset {
+    fn fail(&mut self, why: &str, port: &mut SnapshotPort<'_>) -> NextOffset {
         if let Some(Receiving { name, offer, .. }) = &self.receiving {
             let (group, from) = (name.group, offer.from.0);
             port.warnings
@@ -356,7 +350,7 @@ impl SnapshotReceiver {
     }
 
     /// Discards the snapshot that is being received, if any.
-    pub(super) fn discard<D: Disk>(&mut self, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn discard(&mut self, port: &mut SnapshotPort<'_>) {
         let Some(old) = self.receiving.take() else { return };
         port.storage.remove_part(old.name);
         if let Some((_, mut loader)) = old.content {

@@ -139,9 +139,8 @@ mod tests {
     use std::time::Duration;
 
     use ringraft_net::frame;
-    use ringraft_net::internal::{admin_timeout_ms, append_admin_request};
     use ringraft_net::limits::Limits;
-    use ringraft_net::wire::{AdminRequest, view_admin_request};
+    use ringraft_net::wire::{AdminRequest, admin_timeout_ms, append_admin_request, view_admin_request};
 
     use super::*;
 

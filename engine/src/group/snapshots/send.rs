@@ -12,10 +12,9 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::STANDING_SINCE;
 use ringraft_net::wire::{SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{Index, NodeId, RaftCore, Role};
-use ringraft_wal::{Disk, Done, SnapshotDone, SnapshotMark, Ticket};
+use ringraft_wal::{Done, SnapshotDone, SnapshotMark, Ticket};
 
 use super::catalog::Catalog;
 use crate::group::rules;
@@ -61,7 +60,7 @@ impl Sending {
         }
     }
 
-    fn start_read<D: Disk>(&mut self, bytes: usize, catalog: &Catalog, storage: &mut Storage<D>) {
+    fn start_read(&mut self, bytes: usize, catalog: &Catalog, storage: &mut Storage) {
         let length = (self.mark.file_bytes - self.offset).min(bytes as u64) as usize;
         let started = storage.start_file_operation(FileOwner::Sender, |wal, disk| {
             wal.read_snapshot(catalog.name(self.mark.index), self.offset, length, disk)
@@ -120,12 +119,12 @@ impl SnapshotSender {
 
     /// Starts the transfers that followers have asked for. Returns whether a request needs a newer snapshot than
     /// exists.
-    pub(super) fn grant_wishes<D: Disk>(
+    pub(super) fn grant_wishes(
         &mut self,
         catalog: &Catalog,
         core: &mut RaftCore,
         applied: Index,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         let durable = port.storage.durable_snapshot_index(catalog.group);
         for (node, index) in std::mem::take(&mut self.wishes) {
@@ -141,26 +140,23 @@ impl SnapshotSender {
 
     /// Starts a transfer to `to`. If that is not possible now, the core asks again after the next heartbeats.
     /// A shard sends only a few files at a time, so a transfer begins only when its follower has just answered.
-    pub(super) fn start<D: Disk>(
+    pub(super) fn start(
         &mut self,
         to: NodeId,
         catalog: &Catalog,
         core: &mut RaftCore,
         applied: Index,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.stop(|node| node == to, port.budget);
         match self.choose(port.storage.wal.snapshot_marks(catalog.group.0), core.first_index(), applied) {
             Some(mark) if port.budget.streams < catalog.settings.streams_max => {
-                // An older follower drops a chunk that arrives while it writes another.
-                let takes_window = port.peers.understands(to, STANDING_SINCE);
-                let window_bytes = if takes_window { window_bytes(core, catalog) } else { 0 };
                 self.streams.push(Sending {
                     to,
                     mark,
                     answered: 0,
                     offset: 0,
-                    window_bytes,
+                    window_bytes: window_bytes(core, catalog),
                     reading: None,
                     silent_ticks: 0,
                 });
@@ -189,13 +185,13 @@ impl SnapshotSender {
     }
 
     /// The position in `streams` of a transfer whose window, link and budget allow another chunk.
-    pub(super) fn ready<D: Disk>(&self, port: &SnapshotPort<'_, D>) -> Option<usize> {
+    pub(super) fn ready(&self, port: &SnapshotPort<'_>) -> Option<usize> {
         let is_ready = |stream: &Sending| stream.may_read() && !port.peers.is_congested(stream.to);
         self.streams.iter().position(is_ready).filter(|_| port.budget.send_bytes > 0)
     }
 
     /// Starts to read the next chunk of a transfer that is ready. Returns the work done, in bytes.
-    pub(super) fn slice<D: Disk>(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_>) -> u64 {
         let (Some(at), bytes) = (self.ready(port), catalog.settings.chunk_bytes.get()) else { return 0 };
         self.streams[at].start_read(bytes, catalog, port.storage);
         let work_bytes = self.streams[at].reading.map_or(0, |_| bytes as u64);
@@ -204,12 +200,12 @@ impl SnapshotSender {
     }
 
     /// Sends a chunk that was read. Returns whether the transfer has ended.
-    pub(super) fn on_read<D: Disk>(
+    pub(super) fn on_read(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         catalog: &mut Catalog,
         core: &mut RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         let reads = |stream: &&mut Sending| stream.reading == Some(done.ticket);
         let Some(stream) = self.streams.iter_mut().find(reads) else { return false };
@@ -241,13 +237,13 @@ impl SnapshotSender {
     }
 
     /// Takes a follower's answer to a chunk. Returns whether the transfer has ended.
-    pub(super) fn on_answer<D: Disk>(
+    pub(super) fn on_answer(
         &mut self,
         from: NodeId,
         answer: &SnapshotAnswer,
         catalog: &mut Catalog,
         core: &mut RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> bool {
         let fits = |stream: &&mut Sending| stream.to == from && stream.mark.index == answer.last_index;
         let Some(stream) = self.streams.iter_mut().find(fits) else { return false };
@@ -273,13 +269,13 @@ impl SnapshotSender {
 
     /// Ends a transfer that failed. The file may be damaged, so the next attempt prefers another file, and a new
     /// snapshot is requested.
-    fn fail<D: Disk>(
+    fn fail(
         &mut self,
         to: NodeId,
         index: Index,
         catalog: &mut Catalog,
         core: &mut RaftCore,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.stop(|node| node == to, port.budget);
         if !self.suspect.contains(&index) {
@@ -291,7 +287,7 @@ impl SnapshotSender {
     }
 
     /// Counts one tick, and aborts the transfers that get no answer in time.
-    pub(super) fn tick<D: Disk>(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn tick(&mut self, catalog: &Catalog, core: &mut RaftCore, port: &mut SnapshotPort<'_>) {
         if core.role() != Role::Leader {
             self.recovering.clear();
             self.wishes.clear();
@@ -304,7 +300,7 @@ impl SnapshotSender {
             is_member && !(is_past_it && core.has_caught_up(*node, core.config().inflight_bytes_max))
         });
         self.streams.iter_mut().for_each(|stream| stream.silent_ticks += 1);
-        for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > catalog.settings.patience_ticks) {
+        for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > catalog.settings.timeout_ticks) {
             port.budget.streams -= 1;
             port.warnings.error(TOPIC, not_sent(catalog, silent.to, "that node does not answer; see its status"));
             core.snapshot_failed(silent.to);

@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use ringraft_raft::{Index, RaftCore};
-use ringraft_wal::{Disk, SnapshotDone, SnapshotError, SnapshotMark, SnapshotName, Ticket, WalError};
+use ringraft_wal::{SnapshotDone, SnapshotError, SnapshotMark, SnapshotName, Ticket, WalError};
 
 use super::catalog::Catalog;
 use crate::background::Pace;
@@ -70,7 +70,7 @@ impl Taking {
     }
 
     /// Starts to write the next chunk, or to finish the file. Returns the new stage.
-    fn write_next<D: Disk>(&self, port: &mut SnapshotPort<'_, D>) -> Result<TakeStage, SnapshotError> {
+    fn write_next(&self, port: &mut SnapshotPort<'_>) -> Result<TakeStage, SnapshotError> {
         match self.chunks.front() {
             Some(chunk) => {
                 port.budget.write_bytes = port.budget.write_bytes.saturating_sub(chunk.len() as u64);
@@ -85,7 +85,7 @@ impl Taking {
     }
 
     /// Makes a complete file durable, or notes that it is durable and can get its mark. Returns the new stage.
-    fn conclude<D: Disk>(&self, file: FileStage, port: &mut SnapshotPort<'_, D>) -> Result<TakeStage, SnapshotError> {
+    fn conclude(&self, file: FileStage, port: &mut SnapshotPort<'_>) -> Result<TakeStage, SnapshotError> {
         if rules::may_mark(file) {
             return Ok(TakeStage::Finished);
         }
@@ -114,12 +114,12 @@ impl SnapshotTaker {
 
     /// Starts a snapshot of the applied state if the state has changed since the newest snapshot, or if that snapshot's
     /// file is damaged. Does nothing while the shard takes another snapshot.
-    pub(super) fn start<D: Disk>(
+    pub(super) fn start(
         &mut self,
         catalog: &mut Catalog,
         core: &RaftCore,
         state: &mut AppliedState,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         let index = state.last_applied();
         let newest = port.storage.snapshot_index(catalog.group);
@@ -150,7 +150,7 @@ impl SnapshotTaker {
     }
 
     /// The pace for the next slice; `None` if a step is in flight or the budget is used up.
-    pub(super) fn pace<D: Disk>(&self, machine: &StateMachine, port: &SnapshotPort<'_, D>) -> Option<Pace> {
+    pub(super) fn pace(&self, machine: &StateMachine, port: &SnapshotPort<'_>) -> Option<Pace> {
         self.taking.as_ref().filter(|taking| taking.stage == TakeStage::Copying)?;
         let memory = &port.capacity.limits().memory;
         let is_urgent = machine.snapshot_pending_bytes()
@@ -160,11 +160,11 @@ impl SnapshotTaker {
     }
 
     /// Copies one slice, and starts to write a chunk if one is complete. Returns the work.
-    pub(super) fn slice<D: Disk>(
+    pub(super) fn slice(
         &mut self,
         catalog: &mut Catalog,
         machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) -> u64 {
         self.bound_pre_images(catalog, machine, port);
         let Some(taking) = self.taking.as_mut().filter(|taking| taking.stage == TakeStage::Copying) else { return 0 };
@@ -179,12 +179,7 @@ impl SnapshotTaker {
     }
 
     /// Aborts the snapshot if an old value could not be kept for it.
-    fn bound_pre_images<D: Disk>(
-        &mut self,
-        catalog: &mut Catalog,
-        machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
-    ) {
+    fn bound_pre_images(&mut self, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
         if self.taking.is_some() && !machine.bound_pre_images(port.capacity.old_value_bytes_max()) {
             catalog.wanted = true;
             let why = "keys change faster than it is written, and the memory has no space for their old values";
@@ -198,12 +193,12 @@ impl SnapshotTaker {
     }
 
     /// Appends the mark once the file is finished.
-    pub(super) fn proceed<D: Disk>(
+    pub(super) fn proceed(
         &mut self,
         catalog: &mut Catalog,
         replication: &mut Replication,
         machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         self.bound_pre_images(catalog, machine, port);
         let Some(taking) = self.taking.as_mut().filter(|taking| taking.stage == TakeStage::Finished) else { return };
@@ -216,13 +211,13 @@ impl SnapshotTaker {
     }
 
     /// Continues after a chunk was written or the file was finished.
-    pub(super) fn on_done<D: Disk>(
+    pub(super) fn on_done(
         &mut self,
-        done: &SnapshotDone<D::Buffer>,
+        done: &SnapshotDone,
         catalog: &mut Catalog,
         replication: &mut Replication,
         machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
+        port: &mut SnapshotPort<'_>,
     ) {
         let awaited = [TakeStage::Writing(done.ticket), TakeStage::Finishing(done.ticket)];
         let Some(taking) = self.taking.as_mut().filter(|taking| awaited.contains(&taking.stage)) else {
@@ -251,7 +246,7 @@ impl SnapshotTaker {
     }
 
     /// Completes the snapshot if `index` is that of its mark.
-    pub(super) fn on_mark_durable<D: Disk>(&mut self, index: Index, port: &mut SnapshotPort<'_, D>) {
+    pub(super) fn on_mark_durable(&mut self, index: Index, port: &mut SnapshotPort<'_>) {
         if self.taking.take_if(|taking| taking.stage == TakeStage::Marked && taking.name.index == index).is_some() {
             port.counters.snapshots_taken += 1;
             port.warnings.end(SNAPSHOTS);
@@ -260,24 +255,13 @@ impl SnapshotTaker {
     }
 
     /// Ends a snapshot that has failed, and warns the operator.
-    fn fail<D: Disk>(
-        &mut self,
-        why: &str,
-        catalog: &mut Catalog,
-        machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
-    ) {
+    fn fail(&mut self, why: &str, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
         port.warnings.error(SNAPSHOTS, catalog.cannot_take(why, machine));
         self.abort(catalog, machine, port);
     }
 
     /// Ends a snapshot that has failed or is no longer needed.
-    pub(super) fn abort<D: Disk>(
-        &mut self,
-        catalog: &mut Catalog,
-        machine: &mut StateMachine,
-        port: &mut SnapshotPort<'_, D>,
-    ) {
+    pub(super) fn abort(&mut self, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
         let Some(taking) = self.taking.take() else { return };
         machine.abort_snapshot();
         port.budget.taking = None;

@@ -39,7 +39,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_lite::future::{or, yield_now, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::Connection;
+use ringraft_net::connection::Connection;
 use ringraft_net::socket::{self, SocketOptions};
 use tracing::{debug, warn};
 

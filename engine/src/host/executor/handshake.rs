@@ -28,7 +28,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_lite::future::{or, yield_now};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::Opening;
+use ringraft_net::protocols::Opening;
 use ringraft_net::redis;
 use ringraft_net::tls::{FIRST_BYTE, Mode, Proven, Token, TokenError};
 

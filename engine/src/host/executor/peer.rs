@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::Connection;
+use ringraft_net::connection::Connection;
 use ringraft_net::socket::{SocketOptions, bound_unsent};
 
 use super::handshake::{in_time, read_more};

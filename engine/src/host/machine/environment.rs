@@ -9,7 +9,7 @@ use std::{fs, io, thread};
 
 use glommio::GlommioError;
 use ringraft_wal::glommio::file_system_of;
-use ringraft_wal::internal::{ignored_flushes, lacks_direct_io};
+use ringraft_wal::{ignored_flushes, lacks_direct_io};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 

@@ -7,11 +7,9 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
 use ringraft_wal::glommio::{DiskCompletions, FlushMethod, GlommioDisk, Opened};
-use ringraft_wal::internal::Carried;
-use ringraft_wal::{ValidConfig, Wal, WalError};
+use ringraft_wal::{Carried, ValidConfig, Wal, WalError};
 
-use crate::config::local::IoBackend;
-use crate::config::{Cpus, NodeConfig, ValidNodeConfig};
+use crate::config::{Cpus, IoBackend, NodeConfig, ValidNodeConfig};
 use crate::host::machine::environment::lack_of_direct_io;
 use crate::host::threads::ShardThreads;
 use crate::host::waiting::{ThisThread, in_glommio, sleep};
@@ -26,7 +24,7 @@ pub(in crate::host) fn on_executor<T: Send + 'static>(
 ) -> Result<T, String> {
     let work = Arc::new(Mutex::new(Some(work)));
     let (done, result) = mpsc::channel();
-    let backend = match config.local().io_backend {
+    let backend = match config.io_backend {
         IoBackend::Auto if lack_of_direct_io(config).is_some() => IoBackend::Epoll,
         backend => backend,
     };
@@ -42,7 +40,7 @@ pub(in crate::host) fn on_executor<T: Send + 'static>(
 
 /// A log that is being written.
 pub(in crate::host) struct NewLog {
-    wal: Wal<GlommioDisk>,
+    wal: Wal,
     disk: GlommioDisk,
 }
 

@@ -110,7 +110,7 @@ impl HostRepair {
     ///
     /// # Errors
     /// The node must stop.
-    pub(in crate::host) fn follow(&self, machine: &mut Shard<GlommioDisk>) -> Result<(), HostError> {
+    pub(in crate::host) fn follow(&self, machine: &mut Shard) -> Result<(), HostError> {
         let Some(asked) = machine.repair_step() else { return Ok(()) };
         if self.worker.borrow().as_ref().is_some_and(|worker| !worker.thread.is_finished()) {
             return Ok(());
@@ -147,7 +147,7 @@ impl HostRepair {
         match worker.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))? {
             Outcome::NotRemoved(error) => {
                 let dir = self.dirs.damaged.display();
-                warn!(shard = self.shard, %error, folder = %dir, "cannot remove the damaged log: remove it yourself");
+                warn!(shard = self.shard, %error, directory = %dir, "cannot remove the damaged log: remove it yourself");
                 self.is_stuck.set(true);
                 Ok(false)
             }

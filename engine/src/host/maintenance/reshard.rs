@@ -8,8 +8,7 @@ use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 
 use ringraft_wal::glommio::{DiskCompletions, FirstSegments, FlushMethod, OpenError, open_with};
-use ringraft_wal::internal::Carried;
-use ringraft_wal::{FileNumber, RecordPlace, Recovered, SnapshotName};
+use ringraft_wal::{Carried, FileNumber, RecordPlace, Recovered, SnapshotName};
 
 use super::new_log::{NewLog, on_executor};
 use super::repair::HostRepair;
@@ -49,6 +48,7 @@ pub fn change_shards(config: &ValidNodeConfig, report: impl Fn(&str)) -> Result<
     if layout.obstacle(&OnDisk) != Some(RESHARDING) {
         NodeIdentity::check(config)?;
     }
+    identity::raise_format(config)?;
     let has_copies = topology.as_ref().is_some_and(|known| known.nodes().len() > 1 && known.replication_factor() > 1);
     let failed = |error| IdentityError::Io { action: "change the shards of", path: layout.wal.clone(), error };
     let _alive = Service::keep_alive();
@@ -86,7 +86,7 @@ pub fn change_shards(config: &ValidNodeConfig, report: impl Fn(&str)) -> Result<
 }
 
 fn write_logs(config: &ValidNodeConfig, carry: Carry, has_copies: bool) -> Result<(), String> {
-    let next = config.with(NodeConfig { shards: carry.shards, cpus: Cpus(Vec::new()), ..NodeConfig::clone(config) });
+    let next = (NodeConfig { shards: carry.shards, cpus: Cpus(Vec::new()), ..NodeConfig::clone(config) }).validate();
     let next = next.map_err(|error| error.to_string())?;
     check_machine(config, &next)?;
     on_executor(config, async move || {
@@ -117,12 +117,12 @@ fn check_machine(config: &ValidNodeConfig, next: &ValidNodeConfig) -> Result<(),
     for address in (config.shards..next.shards).map(|shard| next.listen_address(shard)) {
         // Only a port that is in use counts as an obstacle. After a power outage the machine may not have its address
         // yet, and the start waits for that.
-        let bound = address.to_socket_addrs().into_iter().flatten().next().map(ringraft_net::internal::listener);
+        let bound = address.to_socket_addrs().into_iter().flatten().next().map(ringraft_net::connection::listener);
         if bound.is_some_and(|bound| bound.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)) {
             return Err(format!("another process listens on {address}"));
         }
     }
-    let threads = ShardThreads::start(next, next.local().io_backend, |_, _| async { Ok(()) });
+    let threads = ShardThreads::start(next, next.io_backend, |_, _| async { Ok(()) });
     threads.and_then(ShardThreads::join).map_err(|error| error.to_string())
 }
 

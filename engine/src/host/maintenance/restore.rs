@@ -23,12 +23,10 @@ use ringraft_net::slots;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::items::version_at;
 use ringraft_raft::{EntryId, GroupId, NodeId};
-use ringraft_wal::internal::Carried;
-use ringraft_wal::{SnapshotMark, SnapshotName};
+use ringraft_wal::{Carried, SnapshotMark, SnapshotName};
 
-use self::first_index::SinceBackup;
+pub use self::first_index::SinceBackup;
 use super::new_log::{NewLog, on_executor};
-pub use crate::compat::{restore, restore_with_users};
 use crate::config::ValidNodeConfig;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::layout::{ACCESS, RESTORING};
@@ -198,7 +196,6 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> RestoreError + '_ {
 ///
 /// # Errors
 /// [`RestoreError`]
-#[doc(hidden)]
 pub fn restore_above(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
@@ -224,7 +221,7 @@ pub fn restore_above(
     restored
 }
 
-/// The number of groups in a backup. `None` if its header cannot be read; [`restore`] then reports why.
+/// The number of groups in a backup. `None` if its header cannot be read; [`restore_above`] then reports why.
 #[must_use]
 pub fn groups_of(backup: &Path) -> Option<u32> {
     let (mut begin, mut reader) = (Vec::new(), BackupReader::default());

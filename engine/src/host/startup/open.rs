@@ -12,9 +12,7 @@ use std::time::{Duration, Instant};
 
 use ringraft_net::tls::Mode;
 use ringraft_wal::RecoveryError;
-use ringraft_wal::glommio::{
-    DiskCompletions, FirstSegments, FlushMethod, GlommioDisk, OpenError, Opened, measure_with,
-};
+use ringraft_wal::glommio::{DiskCompletions, FirstSegments, FlushMethod, OpenError, Opened, measure_with};
 use ringraft_wal::opening::OpenProgress;
 use tracing::{info, warn};
 
@@ -60,7 +58,7 @@ enum Refusal {
 
 impl Opening<'_> {
     /// Builds the shard from its log, or begins a repair. Returns `None` if the node is asked to stop first.
-    pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
+    pub(in crate::host) async fn build(&self, repair: &HostRepair) -> Result<Option<Shard>, HostError> {
         let dirs = &repair.dirs;
         repair.carry_out(Task::Open)?;
         if dirs.is_discarded(&OnDisk) {
@@ -87,11 +85,11 @@ impl Opening<'_> {
                 true => repair.no_space(&error),
                 false => self.not_opened(&error),
             })?;
-        let machine = Shard::repairing(self.settings(), self.config.wal(self.shard), recovered, disk);
+        let machine = Shard::repairing(self.settings(), self.config.wal(self.shard), recovered, Box::new(disk));
         Ok(all_logs_are_made(self.node, self.counter).await?.then_some(machine))
     }
 
-    async fn load(&self, directory: &Path) -> Result<Option<Shard<GlommioDisk>>, Refusal> {
+    async fn load(&self, directory: &Path) -> Result<Option<Shard>, Refusal> {
         let Self { shard, config, node, counter, .. } = *self;
         if node.logs_to_make.load(Ordering::Relaxed) == 0 && !has_log(directory) {
             return Err(Refusal::Other(log_is_gone(shard, directory)));
@@ -119,9 +117,11 @@ impl Opening<'_> {
                 return Err(Refusal::Other(HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }));
             }
         };
-        Shard::from_log(self.settings(), config.wal(shard), recovered, loaded, disk).map(Some).map_err(|error| {
-            Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
-        })
+        Shard::from_log(self.settings(), config.wal(shard), recovered, loaded, Box::new(disk)).map(Some).map_err(
+            |error| {
+                Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
+            },
+        )
     }
 
     /// Pauses the start briefly if other processes want this core. Only a restarting node with at least two peers does

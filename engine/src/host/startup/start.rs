@@ -28,7 +28,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_lite::future::or;
-use ringraft_wal::glommio::GlommioDisk;
 use tracing::{error, info, warn};
 
 use super::open::Opening;
@@ -139,7 +138,7 @@ async fn run_shard(
 }
 
 /// Builds the shard from its directory. Returns `None` if the node is asked to stop first.
-async fn open(opening: &Opening<'_>, repair: &HostRepair) -> Result<Option<Shard<GlommioDisk>>, HostError> {
+async fn open(opening: &Opening<'_>, repair: &HostRepair) -> Result<Option<Shard>, HostError> {
     // Opening can wait a long time for a slow disk or for writes of the previous process, so a stop abandons it.
     let stopped = async {
         while !opening.node.stop.load(Ordering::Relaxed) {
@@ -153,10 +152,9 @@ async fn open(opening: &Opening<'_>, repair: &HostRepair) -> Result<Option<Shard
 }
 
 /// Gives a shard that was just opened its remaining settings, and tells it about the machine that it runs on.
-fn configure(shard: &mut Shard<GlommioDisk>, number: u16, config: &ValidNodeConfig, fallback: Option<&str>) {
+fn configure(shard: &mut Shard, number: u16, config: &ValidNodeConfig, fallback: Option<&str>) {
     let scrub_ticks = config.scrub_interval_ms.div_ceil(config.tick_ms);
     shard.scrub_every(scrub_ticks);
-    shard.tune(config.tuning());
 
     // The shard decides nothing by these. It shows them in its status and in the texts of refusals.
     shard.cpu_clock = Some(clock::cpu_us);
@@ -184,7 +182,7 @@ async fn listen(number: u16, config: &ValidNodeConfig) -> Result<TcpListener, St
 
     let mut retries_left = LISTEN_RETRIES;
     loop {
-        let error = match ringraft_net::internal::listener(resolved) {
+        let error = match ringraft_net::connection::listener(resolved) {
             Ok(listener) => return Ok(listener),
             Err(error) => error,
         };

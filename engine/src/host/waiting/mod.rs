@@ -40,7 +40,7 @@ use std::time::{Duration, Instant};
 use async_task::Runnable;
 use futures_lite::future::{BoxedLocal, or};
 use glommio::io::{DmaBuffer, DmaFile, PollableFd};
-use ringraft_net::internal::Direction;
+use ringraft_net::connection::Direction;
 use ringraft_wal::glommio::{DiskHost, Lane};
 
 pub(super) use self::ring::{LOCKED_BYTES, check_allowed};

@@ -17,7 +17,7 @@ use std::time::Duration;
 use glommio::io::{DmaBuffer, DmaFile};
 use io_uring::types::{Fd, FsyncFlags, SubmitArgs, Timespec};
 use io_uring::{EnterFlags, IoUring, opcode, squeue};
-use ringraft_net::internal::Direction;
+use ringraft_net::connection::Direction;
 
 use super::signal::Signal;
 

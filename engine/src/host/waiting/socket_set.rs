@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use ringraft_net::internal::{Connection, Direction};
+use ringraft_net::connection::{Connection, Direction};
 use rustix::event::Timespec;
 use rustix::event::epoll::{self, CreateFlags, Event, EventData, EventFlags};
 

@@ -9,7 +9,7 @@ use std::thread;
 
 use futures_lite::future::{block_on, or, pending, poll_once, zip};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::{Connection, listener};
+use ringraft_net::connection::{Connection, listener};
 use ringraft_net::socket::SocketOptions;
 
 use super::*;

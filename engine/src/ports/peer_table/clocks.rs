@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use ringraft_net::internal::HealthReport;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::NodeId;
 
 use super::{FRESH_US, PeerHealth, PeerTable};

@@ -9,7 +9,7 @@ mod standings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ringraft_net::internal::{HealthReport, StateSize, StateSizes};
+use ringraft_net::wire::{HealthReport, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId, Reluctance};
 
 use self::clocks::OwnClocks;

@@ -9,7 +9,7 @@
 //! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step
 //! down.
 
-use ringraft_net::internal::Standing;
+use ringraft_net::wire::Standing;
 use ringraft_raft::NodeId;
 
 use super::{FRESH_US, PeerTable};

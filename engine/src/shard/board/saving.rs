@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use ringraft_access::Access;
-use ringraft_net::internal::OldestProtocol;
+use ringraft_net::wire::OldestProtocol;
 
 use super::NodeBoard;
 use crate::data_dir::layout;
@@ -77,7 +77,6 @@ impl Saved {
     }
 }
 
-#[doc(hidden)]
 impl NodeBoard {
     /// Sets the drain state and the memory budget that were read from the data directory, and whether the host can
     /// restart the node.

@@ -15,10 +15,11 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::{PINS_SINCE, PLACEMENT_SINCE, Pins, STANDING_SINCE, append_placement, append_zone};
-use ringraft_net::wire::{self, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish};
+use ringraft_net::status_report::PeerNodeReport;
+use ringraft_net::wire::{
+    self, Pins, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish, append_placement, append_zone,
+};
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
-use ringraft_wal::Disk;
 
 use super::contacts::PeerTopologies;
 use crate::group::membership::driver::logged_epoch;
@@ -77,27 +78,6 @@ impl PeerReport {
     }
 }
 
-/// The status of another node.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-pub struct NodeStatus {
-    /// The node.
-    pub node: u64,
-    /// Whether it has reported recently.
-    pub alive: bool,
-    /// Epoch of the topology it knows.
-    pub epoch: u64,
-    /// The node's release.
-    pub release: String,
-    /// Requests per second.
-    pub requests_per_second: u64,
-    /// Among the nodes that could lead a group, those with the highest priority are preferred.
-    pub leader_priority: u32,
-    /// The node's HTTP address; empty if it has none.
-    pub http_address: String,
-    /// The node's gRPC address; empty if it has none.
-    pub grpc_address: String,
-}
-
 impl Gossip {
     fn record(&mut self, tick: u64, report: Report) -> Result<(), PeerError> {
         let leader = NodeId(report.node);
@@ -139,7 +119,7 @@ impl Gossip {
     }
 
     /// Publishes the groups that this shard leads on the board: once a second, and after it has won an election.
-    pub(in crate::shard) fn publish<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn publish(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_>) {
         let has_new_leader = std::mem::take(&mut shard.io.has_new_leader);
         let is_due = shard.settings.is_report_due(shard.ticks);
         if !has_new_leader && !is_due {
@@ -164,7 +144,7 @@ impl Gossip {
     }
 
     /// On shard 0: sends this node's report, expires old reports, and puts the received ones on the board.
-    pub(super) fn exchange<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn exchange(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_>) {
         let (ticks, settings) = (shard.ticks, shard.settings);
         for (group, to) in std::mem::take(&mut self.transfer_requests) {
             board.request_transfer(group, to);
@@ -180,10 +160,10 @@ impl Gossip {
             self.post(board);
         }
         if must_report {
-            // The placement goes first: a node that reports without one counts as `ring`.
-            let is_even = shard.io.tuning.places_evenly;
+            // The placement goes first: a node that reports without one agrees with nobody.
+            let is_even = shard.settings.live.places_evenly;
             for node in shard.io.peers.nodes().collect::<Vec<_>>() {
-                shard.io.peers.send_since(PLACEMENT_SINCE, node, |out| append_placement(out, is_even));
+                shard.io.peers.send_frame(node, |out| append_placement(out, is_even));
             }
             self.report(board, settings, &mut shard.io.peers);
         }
@@ -218,12 +198,12 @@ impl Gossip {
         let (knowing, behind): (Vec<NodeId>, Vec<NodeId>) = peers.nodes().partition(knows);
         if !board.zone.is_empty() || settings.topology.zone(settings.node).is_some() {
             for node in knowing.iter().chain(&behind) {
-                peers.send_since(STANDING_SINCE, *node, |out| append_zone(out, &board.zone));
+                peers.send_frame(*node, |out| append_zone(out, &board.zone));
             }
         }
         let pins = Pins { node: settings.node.0, groups: board.pinned().collect() };
         for node in knowing.iter().chain(&behind).filter(|_| !pins.groups.is_empty()) {
-            peers.send_since(PINS_SINCE, *node, |out| pins.append_frame(out));
+            peers.send_frame(*node, |out| pins.append_frame(out));
         }
         for groups in pages {
             let mut report = Report {
@@ -246,11 +226,11 @@ impl Gossip {
     }
 
     /// Handles another node's report.
-    pub(in crate::shard) fn on_report<D: Disk>(
+    pub(in crate::shard) fn on_report(
         &mut self,
         from: NodeId,
         report: wire::Report,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Result<(), PeerError> {
         if shard.settings.shard != 0 || report.node != from.0 {
             return Err(PeerError::ForeignReport { from, node: report.node, shard: shard.settings.shard });
@@ -267,14 +247,14 @@ impl Gossip {
     }
 
     /// Handles the zone that another node reports.
-    pub(in crate::shard) fn on_zone<D: Disk>(&mut self, from: NodeId, zone: String, shard: &ShardPort<'_, D>) {
+    pub(in crate::shard) fn on_zone(&mut self, from: NodeId, zone: String, shard: &ShardPort<'_>) {
         if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
             self.zones.insert(from, (shard.ticks, zone));
         }
     }
 
     /// Handles the placement that another node reports.
-    pub(in crate::shard) fn on_placement<D: Disk>(&mut self, from: NodeId, is_even: bool, shard: &ShardPort<'_, D>) {
+    pub(in crate::shard) fn on_placement(&mut self, from: NodeId, is_even: bool, shard: &ShardPort<'_>) {
         if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
             self.placements.insert(from, (shard.ticks, is_even));
         }
@@ -291,7 +271,7 @@ impl Gossip {
     }
 
     /// Handles the groups that are pinned to another node.
-    pub(in crate::shard) fn on_pins<D: Disk>(&mut self, from: NodeId, groups: Vec<u32>, shard: &ShardPort<'_, D>) {
+    pub(in crate::shard) fn on_pins(&mut self, from: NodeId, groups: Vec<u32>, shard: &ShardPort<'_>) {
         let known = groups.into_iter().filter(|group| *group < shard.settings.groups);
         self.pins.extend(known.map(|group| (group, (shard.ticks, from))));
     }
@@ -308,10 +288,10 @@ impl Gossip {
     }
 
     /// Handles another node's request to transfer the leadership of a group that this node leads.
-    pub(in crate::shard) fn on_transfer_request<D: Disk>(
+    pub(in crate::shard) fn on_transfer_request(
         &mut self,
         head: &[u8],
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Result<(), PeerError> {
         let TransferWish { group, to } = wire::view_transfer_wish(head)?;
         let transfer_requests = &mut self.transfer_requests;
@@ -330,8 +310,8 @@ impl Gossip {
     }
 
     /// The status of the other nodes. Only shard 0 has this information.
-    pub(in crate::shard) fn node_statuses(&self, ticks: u64, settings: &ShardSettings) -> Vec<NodeStatus> {
-        let status = |(node, peer): (&NodeId, &PeerReport)| NodeStatus {
+    pub(in crate::shard) fn node_statuses(&self, ticks: u64, settings: &ShardSettings) -> Vec<PeerNodeReport> {
+        let status = |(node, peer): (&NodeId, &PeerReport)| PeerNodeReport {
             node: node.0,
             alive: peer.is_fresh(ticks, settings),
             epoch: peer.epoch,

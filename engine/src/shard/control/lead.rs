@@ -16,10 +16,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use ringraft_net::internal::{STANDING_SINCE, wildcard_problem, zone_doubts};
-use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish};
+use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish, wildcard_problem, zone_doubts};
 use ringraft_raft::{NodeId, ReadContext};
-use ringraft_wal::Disk;
 
 use super::gossip::Gossip;
 use super::leaders::Leaders;
@@ -37,8 +35,8 @@ use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{
-    Balance, CONTROL_GROUP, ChangeError, FACTOR_CHANGE_SINCE, GroupReport, LeaderRules, LiveNode, Outlook, PlanBounds,
-    Topology, outlook, plan_around, unrest,
+    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, LiveNode, Outlook, PlanBounds, Topology, outlook,
+    plan_around, unrest,
 };
 
 /// This many groups may move at once, or one for each shard if that is more. The shards of a node share one pace for
@@ -135,7 +133,7 @@ struct TopologyWrite {
 
 impl Lead {
     /// Reads the topology from group 0 if new entries were applied. Returns it if the shard must adopt it.
-    pub(in crate::shard) fn read_topology<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> Option<Topology> {
+    pub(in crate::shard) fn read_topology(&mut self, shard: &mut ShardPort<'_>) -> Option<Topology> {
         let state = &shard.groups.get(CONTROL_GROUP)?.state;
         if std::mem::replace(&mut self.read_at, state.last_applied()) == self.read_at {
             return None;
@@ -150,12 +148,12 @@ impl Lead {
     }
 
     /// Takes an operator's request to change the nodes.
-    pub(super) fn change_nodes<D: Disk>(
+    pub(super) fn change_nodes(
         &mut self,
         change: TopologyChange,
         requester: Requester,
         introductions: &Introductions,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Handled {
         let settings = shard.settings;
         if let Some(message) = change.contradiction(introductions) {
@@ -168,12 +166,6 @@ impl Lead {
             let message = format!("the number of shards changes only while all nodes are healthy, but {cause}");
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
-        if matches!(change, TopologyChange::ReplicationFactor { .. })
-            && matches!(change.apply(&settings.topology), Ok(Some(_)))
-            && let Some(message) = too_old_for_factor(shard)
-        {
-            return Handled::Now(AdminReply::Refused { code: AdminRefusal::NotAllowed, message });
-        }
 
         if self.changes.len() >= CHANGES_MAX {
             let message = format!("{CHANGES_MAX} node changes are already in progress; try again later");
@@ -185,12 +177,12 @@ impl Lead {
     }
 
     /// Does the work of the leader of group 0. Shard 0 calls it on each tick.
-    pub(super) fn tick<D: Disk>(
+    pub(super) fn tick(
         &mut self,
         board: &mut NodeBoard,
         gossip: &Gossip,
         leaders: &Leaders,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) {
         let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || shard.stopping {
@@ -230,7 +222,7 @@ impl Lead {
 
     /// Allows the next write once the pending one is applied, superseded or lost. A write that is in the log but not
     /// committed keeps blocking further ones.
-    fn settle_write<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
+    fn settle_write(&mut self, shard: &ShardPort<'_>) {
         let Some(write) = &mut self.write else { return };
         write.ticks_left = write.ticks_left.saturating_sub(1);
         if write.ticks_left == 0 {
@@ -246,7 +238,7 @@ impl Lead {
     }
 
     /// Answers the operators whose change is in effect, was refused, or timed out.
-    fn settle_changes<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    fn settle_changes(&mut self, shard: &mut ShardPort<'_>) {
         let topology = shard.settings.topology.clone();
         let (seen, own) = (self.read_at, shard.settings.node);
         for mut pending in std::mem::take(&mut self.changes) {
@@ -285,7 +277,7 @@ impl Lead {
     }
 
     /// Fails all pending changes. The next leader may still commit those that are in the log.
-    fn abandon_changes<D: Disk>(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_, D>) {
+    fn abandon_changes(&mut self, leader: Option<u64>, shard: &mut ShardPort<'_>) {
         for pending in std::mem::take(&mut self.changes) {
             let reply = if pending.is_written {
                 let message = "this node is no longer the leader; the change may still take effect: try again";
@@ -298,7 +290,7 @@ impl Lead {
     }
 
     /// Plans and starts the next step toward the wanted placement. New zones are recorded before any group moves.
-    fn plan_step<D: Disk>(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_, D>) {
+    fn plan_step(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_>) {
         let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
         let peers = &shard.io.peers;
@@ -306,7 +298,7 @@ impl Lead {
         let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.table.may_lead(*node).for_balance).collect();
         unfit.extend(is_unfit.then_some(shard.settings.node));
         let alive = gossip.alive(shard.ticks, shard.settings);
-        let balance = if shard.io.tuning.spreads_leaders { Balance::Groups } else { Balance::Shards };
+        let balance = if shard.settings.live.spreads_leaders { Balance::Groups } else { Balance::Shards };
         let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
         let placing = placement_rules(gossip, shard);
 
@@ -324,7 +316,7 @@ impl Lead {
             }
         }
         let (topology, peers) = (&shard.settings.topology, &shard.io.peers);
-        let older = shard.settings.others().find(|node| !peers.understands(*node, STANDING_SINCE));
+        let unmet = shard.settings.others().find(|node| peers.protocol(*node).is_none());
         let reported = gossip.zones().chain([(shard.settings.node, board.zone.as_str())]);
         let zones: BTreeMap<NodeId, &str> = reported.collect();
         warn_of_doubts(topology, &zones, &alive, &mut shard.io.warnings);
@@ -333,8 +325,8 @@ impl Lead {
         let has_zones = topology.nodes().iter().any(|node| topology.zone(node.id).is_some());
         let is_whole = |next: &Topology| next.nodes().iter().all(|node| next.zone(node.id).is_some());
         let zoned = topology.with_zones(zones.into_iter()).ok().flatten().filter(|next| has_zones || is_whole(next));
-        let older = older.map(|node| format!("node {} runs an older release", node.0));
-        self.fitness = Some(unrest(topology, &reports, &alive).or(older).map_or(Ok(()), Err));
+        let unmet = unmet.map(|node| format!("there has been no link to node {} yet", node.0));
+        self.fitness = Some(unrest(topology, &reports, &alive).or(unmet).map_or(Ok(()), Err));
         if let Some(next) = zoned.or(planned.next) {
             self.write_topology(&next, shard);
         }
@@ -342,7 +334,7 @@ impl Lead {
 
     /// Proposes a topology to replace the one in group 0. There is no reply: the result is read from the state machine
     /// after the entry is applied.
-    fn write_topology<D: Disk>(&mut self, next: &Topology, shard: &mut ShardPort<'_, D>) {
+    fn write_topology(&mut self, next: &Topology, shard: &mut ShardPort<'_>) {
         debug_assert!(self.write.is_none(), "at most one write is in flight");
         let value = next.encode();
         if value.len() > shard.settings.limits.value_bytes_max as usize {
@@ -355,23 +347,6 @@ impl Lead {
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
-}
-
-/// The refusal of another replication factor, unless every member is known to follow it, also one that is down.
-fn too_old_for_factor<D: Disk>(shard: &ShardPort<'_, D>) -> Option<String> {
-    let peers = &shard.io.peers;
-    if peers.all_understand(FACTOR_CHANGE_SINCE) {
-        return None;
-    }
-
-    // Name a node that is known to be old, rather than one that is merely down.
-    let unproven = || shard.settings.others().filter(|node| !peers.understands(*node, FACTOR_CHANGE_SINCE));
-    let cause = match (unproven().find(|node| peers.protocol(*node).is_some()), unproven().next()) {
-        (Some(old), _) => format!("node {} runs an older release: upgrade it first", old.0),
-        (None, Some(down)) => format!("node {} is down, and may run an older release: start or remove it", down.0),
-        (None, None) => String::from("the nodes have not all met since their upgrade: try again"),
-    };
-    Some(format!("the replication factor changes only if all nodes can follow, but {cause}"))
 }
 
 /// Warns of wildcard addresses and of zones that look mistaken, however they came into the cluster.

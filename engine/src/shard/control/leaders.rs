@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ringraft_net::status_report::ElsewhereReport;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
 
@@ -14,17 +15,6 @@ use crate::shard::settings::ShardSettings;
 /// Report intervals from a new link until every shard knows the leaders behind it: one for an election, one until the
 /// leader's shard publishes it, one until its node reports it, and one until shard 0 here passes it on.
 const FIRST_REPORTS: u64 = 4;
-
-/// The status of a group that has no replica here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
-pub struct ElsewhereStatus {
-    /// The group.
-    pub group: u32,
-    /// The group's leader.
-    pub leader: u64,
-    /// The leader's term.
-    pub term: u64,
-}
 
 /// The latest reports of the groups' leaders.
 #[derive(Debug, Default)]
@@ -82,9 +72,9 @@ impl Leaders {
     }
 
     /// The groups of this shard that have no replica here, but a reported leader.
-    pub(in crate::shard) fn elsewhere(&self, groups: &Groups) -> Vec<ElsewhereStatus> {
+    pub(in crate::shard) fn elsewhere(&self, groups: &Groups) -> Vec<ElsewhereReport> {
         let absent = groups.ids().filter(|group| groups.get(*group).is_none());
         let known = absent.filter_map(|group| self.known.get(&group.0));
-        known.map(|led| ElsewhereStatus { group: led.view.group, leader: led.leader.0, term: led.view.term }).collect()
+        known.map(|led| ElsewhereReport { group: led.view.group, leader: led.leader.0, term: led.view.term }).collect()
     }
 }

@@ -39,7 +39,6 @@ use std::sync::Arc;
 
 use ringraft_net::wire::AdminReply;
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use self::gossip::Gossip;
 use self::lead::Lead;
@@ -56,9 +55,7 @@ use crate::ports::peers::Peers;
 use crate::topology::{CONTROL_GROUP, Outlook, Topology};
 
 pub use self::contacts::Contact;
-pub use self::gossip::NodeStatus;
 pub(super) use self::lead::{TopologyChange, topology_reply};
-pub use self::leaders::ElsewhereStatus;
 pub(super) use self::leaders::Leaders;
 
 /// A shard's knowledge of the cluster, apart from the topology.
@@ -99,13 +96,13 @@ impl Control {
 
     /// On each tick of shard 0: follows the users. A removed node's certificate is refused as soon as any peer reports
     /// the removal.
-    pub(super) fn read_users<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn read_users(&mut self, shard: &mut ShardPort<'_>) {
         let topology = self.gossip.topologies.newest().unwrap_or(&shard.settings.topology);
         self.users.read(topology.removed(), &mut shard.for_users());
     }
 
     /// On each tick of shard 0: reports to the other nodes, and does the work of the leader of group 0.
-    pub(super) fn tick<D: Disk>(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick(&mut self, board: &mut NodeBoard, shard: &mut ShardPort<'_>) {
         self.gossip.exchange(board, shard);
         self.leaders.known = Arc::clone(board.known()); // a new leader need not wait for the next tick
         self.lead.tick(board, &self.gossip, &self.leaders, shard);
@@ -118,7 +115,7 @@ impl Control {
     }
 
     /// Handles a new or re-established link, before the peers know of it.
-    pub(super) fn on_link<D: Disk>(&mut self, node: NodeId, shard: &ShardPort<'_, D>) {
+    pub(super) fn on_link(&mut self, node: NodeId, shard: &ShardPort<'_>) {
         self.gossip.relinked(node);
         self.leaders.on_link(!shard.io.peers.was_linked(node), shard.ticks, shard.settings);
         self.refused_by.remove(&node);
@@ -168,12 +165,12 @@ impl Control {
     }
 
     /// Takes an operator's request to change the nodes.
-    pub(super) fn change_nodes<D: Disk>(
+    pub(super) fn change_nodes(
         &mut self,
         change: TopologyChange,
         requester: Requester,
         introductions: &Introductions,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Handled {
         if let Some(redirect) = self.redirect(Group::is_leader, shard) {
             return Handled::Now(redirect);
@@ -182,11 +179,11 @@ impl Control {
     }
 
     /// Takes an operator's request to read the users, or to replace them with `next`.
-    pub(super) fn ask_users<D: Disk>(
+    pub(super) fn ask_users(
         &mut self,
         next: Option<String>,
         requester: Requester,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) -> Handled {
         if let Some(redirect) = self.redirect(|replica| replica.has_taken_over() && self.users.are_read(), shard) {
             return Handled::Now(redirect);
@@ -198,7 +195,7 @@ impl Control {
     }
 
     /// The reply that sends an operator to the leader of group 0; `None` if this shard's replica of it `leads`.
-    fn redirect<D: Disk>(&self, leads: impl Fn(&Group) -> bool, shard: &ShardPort<'_, D>) -> Option<AdminReply> {
+    fn redirect(&self, leads: impl Fn(&Group) -> bool, shard: &ShardPort<'_>) -> Option<AdminReply> {
         let group = CONTROL_GROUP.0;
         if shard.settings.shard != 0 {
             Some(AdminReply::Moved { group, shard: 0 })

@@ -7,28 +7,26 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::internal::PLACEMENT_SINCE;
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::gossip::{EXPIRY_REPORTS, Gossip};
 use crate::shard::port::ShardPort;
 use crate::topology::{CONTROL_GROUP, Placement, PlacementRules};
 
 /// The rules for the next plan.
-pub(super) fn placement_rules<D: Disk>(gossip: &Gossip, shard: &ShardPort<'_, D>) -> PlacementRules {
+pub(super) fn placement_rules(gossip: &Gossip, shard: &ShardPort<'_>) -> PlacementRules {
     PlacementRules { placement: agreed_placement(gossip, shard), room: room(shard) }
 }
 
-fn agreed_placement<D: Disk>(gossip: &Gossip, shard: &ShardPort<'_, D>) -> Option<Placement> {
-    let is_even = shard.io.tuning.places_evenly;
+fn agreed_placement(gossip: &Gossip, shard: &ShardPort<'_>) -> Option<Placement> {
+    let is_even = shard.settings.live.places_evenly;
 
     // A node that has just started cannot tell a silent peer from one whose first report is on its way.
     let has_listened = shard.ticks >= shard.settings.reports(EXPIRY_REPORTS);
 
     let agrees = |node: NodeId| match gossip.places_evenly(node) {
         Some(reported) => reported == is_even,
-        None if gossip.has_heard(node) => !is_even && !shard.io.peers.understands(node, PLACEMENT_SINCE),
+        None if gossip.has_heard(node) => false,
         None => has_listened,
     };
     let own = if is_even { Placement::Even } else { Placement::Ring };
@@ -37,7 +35,7 @@ fn agreed_placement<D: Disk>(gossip: &Gossip, shard: &ShardPort<'_, D>) -> Optio
 
 /// The size that a group which moves is taken to have. A shard hears only of its own groups, so the largest of shard 0
 /// stands for all. Group 0 does not move, and counts only if there is no other.
-fn group_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
+fn group_bytes(shard: &ShardPort<'_>) -> u64 {
     let bytes_of = |group| match shard.groups.get(group) {
         Some(replica) => Some(replica.state.machine().data_bytes()),
         None => shard.io.peers.table.newest_state(group).map(|state| state.data_bytes),
@@ -47,7 +45,7 @@ fn group_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
 }
 
 /// How many more groups fit on each node. A group takes no more space in a snapshot than in memory.
-fn room<D: Disk>(shard: &ShardPort<'_, D>) -> BTreeMap<NodeId, usize> {
+fn room(shard: &ShardPort<'_>) -> BTreeMap<NodeId, usize> {
     let group_bytes = group_bytes(shard).max(1);
     let groups_that_fit = |free_memory_bytes: i64, free_space_bytes: i64| {
         let free_bytes = free_memory_bytes.min(free_space_bytes).max(0).unsigned_abs();

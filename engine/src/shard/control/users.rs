@@ -19,11 +19,9 @@
 use std::sync::Arc;
 
 use ringraft_access::{Access, ClusterRight, Document, changes};
-use ringraft_net::internal::{BULLETIN_SINCE, Bulletin};
 use ringraft_net::tls::Mode;
-use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef};
+use ringraft_net::wire::{AdminRefusal, AdminReply, Bulletin, OperationRef};
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::lead::write_control_key;
 use crate::group::Group;
@@ -62,9 +60,8 @@ pub(in crate::shard) struct ShardUsers {
     received: Option<Vec<u8>>,
     /// The epoch of the users in the data directory at the start.
     kept_epoch: u64,
-    /// When the permissions were last published: the number of removed nodes, and whether `newest` may have been
-    /// outdated.
-    published: Option<(usize, bool)>,
+    /// The number of removed nodes when `newest` was published; `None` if it has not been yet.
+    published: Option<usize>,
     /// The replica of group 0 follows a leader.
     is_current: bool,
     change: Option<PendingChange>,
@@ -87,7 +84,7 @@ struct PendingChange {
 
 impl ShardUsers {
     /// On shard 0's tick, reads the users from group 0, once it has applied all entries committed before this start.
-    pub(super) fn read<D: Disk>(&mut self, removed: &[u64], shard: &mut UsersPort<'_, D>) {
+    pub(super) fn read(&mut self, removed: &[u64], shard: &mut UsersPort<'_>) {
         let (replica, cluster) = (shard.groups.get(CONTROL_GROUP), shard.settings.security.cluster);
         let serving = replica.filter(|replica| replica.state.is_serving());
         self.is_current = serving.is_some_and(Group::is_current);
@@ -104,25 +101,14 @@ impl ShardUsers {
                 self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)));
             }
         }
-        // The users may be outdated if the local replica lacks memory or disk space, and so cannot follow its leader,
-        // while that leader runs an older release, which sends no bulletins with its users.
-        let leader = replica
-            .filter(|replica| {
-                replica.state.memory.starved_ticks() > 0
-                    || shard.storage.wal.stats().disk_full
-                    || shard.capacity.limits().log_bytes <= 0
-            })
-            .and_then(|replica| replica.core().leader());
-        let is_in_doubt =
-            leader.and_then(|node| shard.peers.protocol(node)).is_some_and(|spoken| spoken < BULLETIN_SINCE);
-        let now = (removed.len(), is_in_doubt);
-        if let Some(newest) = self.newest.as_ref().filter(|_| self.published.replace(now) != Some(now)) {
-            let access = newest.clone().without(cluster, removed);
-            self.news = Some(Arc::new(if is_in_doubt { access.of_old() } else { access }));
+        if let Some(newest) = &self.newest
+            && self.published.replace(removed.len()) != Some(removed.len())
+        {
+            self.news = Some(Arc::new(newest.clone().without(cluster, removed)));
         }
         if shard.settings.is_report_due(shard.ticks) {
             for node in shard.peers.nodes().collect::<Vec<_>>() {
-                shard.peers.send_since(BULLETIN_SINCE, node, |out| self.bulletin(false).append_frame(out));
+                shard.peers.send_frame(node, |out| self.bulletin(false).append_frame(out));
             }
         }
     }
@@ -158,7 +144,7 @@ impl ShardUsers {
     pub(in crate::shard) fn on_bulletin(&mut self, from: NodeId, bulletin: &Bulletin, peers: &mut Peers) {
         self.learn(bulletin);
         if rules::takes_users(bulletin.users_version, &self.bulletin(false)) {
-            peers.send_since(BULLETIN_SINCE, from, |out| self.bulletin(true).append_frame(out));
+            peers.send_frame(from, |out| self.bulletin(true).append_frame(out));
         }
     }
 
@@ -172,7 +158,7 @@ impl ShardUsers {
     }
 
     /// Adopts the board's permissions, and rechecks clients and watches.
-    pub(in crate::shard) fn adopt<D: Disk>(&mut self, board: &NodeBoard, shard: &mut UsersPort<'_, D>) {
+    pub(in crate::shard) fn adopt(&mut self, board: &NodeBoard, shard: &mut UsersPort<'_>) {
         if Arc::ptr_eq(&self.access, board.access()) {
             return;
         }
@@ -199,12 +185,7 @@ impl ShardUsers {
     }
 
     /// Takes an operator's request to replace the users.
-    pub(super) fn begin_change<D: Disk>(
-        &mut self,
-        text: String,
-        requester: Requester,
-        shard: &mut UsersPort<'_, D>,
-    ) -> Handled {
+    pub(super) fn begin_change(&mut self, text: String, requester: Requester, shard: &mut UsersPort<'_>) -> Handled {
         let not_allowed = |message: String| AdminReply::Refused { code: AdminRefusal::NotAllowed, message };
         let control = shard.groups.get(CONTROL_GROUP);
         if self.change.is_some() || control.is_some_and(|replica| replica.writes.contains(Requester::USERS)) {
@@ -246,7 +227,7 @@ impl ShardUsers {
     }
 
     /// Answers an operator whose change is in group 0, was overtaken by another one, or took too long.
-    pub(super) fn settle<D: Disk>(&mut self, shard: &mut UsersPort<'_, D>) {
+    pub(super) fn settle(&mut self, shard: &mut UsersPort<'_>) {
         let Some(change) = &mut self.change else { return };
         change.ticks_left = change.ticks_left.saturating_sub(1);
         let (stored, requester) = (&self.stored, change.requester);

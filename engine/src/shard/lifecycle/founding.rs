@@ -4,7 +4,6 @@
 //! campaign.
 
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::introductions::Introductions;
 use crate::group::Group;
@@ -47,7 +46,7 @@ impl Founding {
     }
 
     /// Starts the first election of each brand-new group that this node should lead, without waiting for a timeout.
-    pub(in crate::shard) fn first_elections<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    pub(in crate::shard) fn first_elections(&self, shard: &mut ShardPort<'_>) {
         // A node that should not lead leaves its groups to the timeouts of the others.
         if shard.ticks != self.elections_tick || shard.settings.leader_priority == 0 {
             return;
@@ -65,9 +64,9 @@ impl Founding {
 }
 
 /// The node that should lead a brand-new group, so that the controller finds little to transfer.
-fn preferred<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> Option<NodeId> {
+fn preferred(group: &Group, shard: &ShardPort<'_>) -> Option<NodeId> {
     let voters = group.core().membership().voters();
-    if shard.io.tuning.spreads_leaders {
+    if shard.settings.live.spreads_leaders {
         // The voters take turns within each shard. Each shard begins with another one, to even out their totals.
         let position_in_shard = group.id().0 as usize / usize::from(shard.settings.shards);
         let turn = position_in_shard + usize::from(shard.settings.shard);

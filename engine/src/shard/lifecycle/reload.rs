@@ -51,7 +51,7 @@ impl Reloads {
             .or_else(|| Some(format!("changed, but not in force until the node restarts: {}", waiting?)))
     }
 
-    /// Applies new settings and answers operators, after a tick. Returns the new settings, if there are any.
+    /// Answers operators, after a tick. Returns the new settings, if there are any.
     pub(in crate::shard) fn exchange(
         &mut self,
         board: &mut NodeBoard,
@@ -73,12 +73,6 @@ impl Reloads {
         }
         let live = board.live().filter(|live| !self.taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, live)))?;
         self.taken = Some(Arc::clone(live));
-        shard.rounds.set_delay_max(live.commit_delay_max_us);
-        shard.clients.set_bounds(live.connections_max, live.reply_bytes_max);
-        shard.groups.for_each(|group| {
-            group.members.set_catch_up_bytes(live.catch_up_bytes);
-            group.snapshots.set_settings(live.snapshots);
-        });
         Some(**live)
     }
 }

@@ -7,7 +7,6 @@ use ringraft_raft::{
 use ringraft_wal::{Beginning, RecoveredGroup, record};
 
 use crate::group::membership::encode::{self, ConfigurationError, membership_of};
-use crate::group::memory::BeforeStart;
 use crate::group::{Group, GroupSettings};
 use crate::shard::rules;
 use crate::shard::settings::ShardSettings;
@@ -86,7 +85,7 @@ pub(in crate::shard) fn make_group(
         entry_bytes_max: settings.entry_bytes_max,
         recent_bytes: settings.watches.bytes_of_group(settings.groups, settings.shards),
         live: &settings.live,
-        before: BeforeStart { held, logged: core.last().index },
+        held_before: held,
     };
     let mut replica = Group::new(group, core, machine, snapshot_files, &settings);
     replica.replication.committed_before = found.committed_index();

@@ -13,7 +13,7 @@
 //! Placement is decided elsewhere.
 
 use ringraft_raft::{EntryId, GroupId};
-use ringraft_wal::{Beginning, Disk, RecoveredGroup, SnapshotName, WalError};
+use ringraft_wal::{Beginning, RecoveredGroup, SnapshotName, WalError};
 
 use super::replica_start::{floor, make_group};
 use crate::group::membership::plan::Target;
@@ -83,11 +83,11 @@ pub(in crate::shard) struct Replicas {
 
 impl Replicas {
     /// Updates targets and replicas to match the topology. Steps that fail now are retried in a later report interval.
-    pub(in crate::shard) fn follow_topology<D: Disk>(
+    pub(in crate::shard) fn follow_topology(
         &mut self,
         leaders: &Leaders,
         is_lost: impl Fn(GroupId) -> bool,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) {
         let (topology, me) = (&shard.settings.topology, shard.settings.node);
         for group in shard.groups.ids().filter(|group| !is_lost(*group)) {
@@ -114,11 +114,7 @@ impl Replicas {
         }
     }
 
-    pub(in crate::shard) fn create<D: Disk>(
-        &mut self,
-        group: u32,
-        shard: &mut ShardPort<'_, D>,
-    ) -> Result<(), ReplicaError> {
+    pub(in crate::shard) fn create(&mut self, group: u32, shard: &mut ShardPort<'_>) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         if !shard.groups.lives_here(id) {
             return Err(ReplicaError::NotHere(group));
@@ -136,11 +132,11 @@ impl Replicas {
         Ok(())
     }
 
-    pub(in crate::shard) fn drop<D: Disk>(
+    pub(in crate::shard) fn drop(
         &mut self,
         group: u32,
         proof: EntryId,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) -> Result<(), ReplicaError> {
         let id = GroupId(group);
         let replica = shard.groups.get_mut(id).ok_or(ReplicaError::Absent(group))?;
@@ -178,7 +174,7 @@ impl Replicas {
     }
 
     /// On each tick, removes one file of each replica whose drop is durable.
-    pub(in crate::shard) fn tick<D: Disk>(&mut self, storage: &mut Storage<D>) {
+    pub(in crate::shard) fn tick(&mut self, storage: &mut Storage) {
         let durable = storage.wal.durable_sequence();
         self.dropped.retain_mut(|dropped| {
             if dropped.sequence > durable {
@@ -186,7 +182,7 @@ impl Replicas {
             }
             let Some(index) = dropped.files.last().copied() else { return false };
             let name = SnapshotName { group: dropped.group.0, index };
-            if storage.wal.remove_snapshot(name, false, &mut storage.disk).is_ok() {
+            if storage.wal.remove_snapshot(name, false, &mut *storage.disk).is_ok() {
                 dropped.files.pop(); // removal fails during a read and is retried at a later tick
             }
             true
@@ -195,7 +191,7 @@ impl Replicas {
 }
 
 /// Starts a replica whose log has begun anew in the WAL batch `sequence`.
-pub(in crate::shard) fn start_empty<D: Disk>(id: GroupId, sequence: u64, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn start_empty(id: GroupId, sequence: u64, shard: &mut ShardPort<'_>) {
     let (wal, mut found) = (&shard.io.storage.wal, RecoveredGroup::default());
     (found.hard_state, found.beginning) = (wal.hard_state(id.0), wal.beginning(id.0));
     match make_group(shard.settings, id, &found, None, Vec::new()) {
@@ -209,8 +205,8 @@ pub(in crate::shard) fn start_empty<D: Disk>(id: GroupId, sequence: u64, shard: 
     }
 }
 
-fn begin_anew<D: Disk>(group: u32, beginning: Beginning, storage: &mut Storage<D>) -> Result<u64, ReplicaError> {
-    match storage.wal.append_beginning(group, beginning, &mut storage.disk) {
+fn begin_anew(group: u32, beginning: Beginning, storage: &mut Storage) -> Result<u64, ReplicaError> {
+    match storage.wal.append_beginning(group, beginning, &mut *storage.disk) {
         Ok(accepted) => Ok(accepted.sequence),
         Err(error @ WalError::Poisoned { .. }) => {
             storage.fail(Fatal::Wal(error.to_string()));

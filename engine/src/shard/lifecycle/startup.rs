@@ -6,8 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_wal::internal::LOST;
-use ringraft_wal::{Disk, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
+use ringraft_wal::{Disk, LOST, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
 
 pub use super::replica_start::RestoreError;
 use super::replica_start::make_group;
@@ -18,7 +17,7 @@ use crate::shard::repair::Repair;
 use crate::shard::{RepairStep, Shard, ShardSettings};
 use crate::snapshot::Loaded;
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Builds a shard from the result of recovery.
     ///
     /// `loaded` holds the state of each group that has a snapshot; see [`Loaded`].
@@ -30,7 +29,7 @@ impl<D: Disk> Shard<D> {
         wal_config: ValidWalConfig,
         recovered: Recovered,
         mut loaded: BTreeMap<u32, Loaded>,
-        disk: D,
+        disk: Box<dyn Disk>,
     ) -> Result<Self, RestoreError> {
         let mut groups = Groups::new(settings.shard, settings.shards, settings.groups);
         let (empty, mut has_skipped) = (RecoveredGroup::default(), false);
@@ -58,10 +57,15 @@ impl<D: Disk> Shard<D> {
 
     /// Builds a shard that has discarded its damaged log. `recovered` is a new, empty one.
     #[must_use]
-    pub fn repairing(settings: ShardSettings, wal_config: ValidWalConfig, recovered: Recovered, mut disk: D) -> Self {
+    pub fn repairing(
+        settings: ShardSettings,
+        wal_config: ValidWalConfig,
+        recovered: Recovered,
+        mut disk: Box<dyn Disk>,
+    ) -> Self {
         let groups = Groups::new(settings.shard, settings.shards, settings.groups);
         let repair = Repair::begin(groups.ids().collect(), true, settings.incarnation);
-        let wal = Wal::new(wal_config, recovered, &mut disk);
+        let wal = Wal::new(wal_config, recovered, &mut *disk);
         Self { repair, ..Self::new(settings, groups, wal, disk) }
     }
 

@@ -1,12 +1,10 @@
 //! The graceful stop of a shard: it refuses new requests, hands leadership over, and waits for the disk.
 
-use ringraft_wal::Disk;
-
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::shard::Shard;
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Refuses new requests from now on and hands leadership over.
     pub fn begin_stop(&mut self) {
         if !std::mem::replace(&mut self.stopping, true) {

@@ -6,7 +6,6 @@
 //! behaviour.
 
 use ringraft_raft::{Index, Membership, NodeId, Term};
-use ringraft_wal::Disk;
 
 use crate::group::Group;
 use crate::ports::io::Io;
@@ -93,7 +92,7 @@ pub(in crate::shard) struct Changes {
 
 impl Changes {
     /// Checks this tick's share of the groups, and returns their changes. Each group is checked once a second.
-    pub(in crate::shard) fn take<D: Disk>(&mut self, shard: &ShardPort<'_, D>) -> Vec<GroupChange> {
+    pub(in crate::shard) fn take(&mut self, shard: &ShardPort<'_>) -> Vec<GroupChange> {
         let (ticks, period) = (shard.ticks as usize, shard.settings.report_ticks.max(1) as usize);
         let Self { reported, reported_now, left_out } = self;
         let mut changes = Vec::new();
@@ -115,7 +114,7 @@ impl Changes {
     }
 }
 
-fn observe<D: Disk>(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io<D>) {
+fn observe(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut Vec<GroupChange>, io: &Io) {
     let (group, term) = (replica.id().0, replica.core().term());
     let (members, snapshot_index) =
         (replica.core().memberships().at(replica.core().commit_index()), io.storage.snapshot_index(replica.id()));

@@ -3,7 +3,7 @@
 //! Invariant: nothing here changes the shard or depends on the caller.
 
 use ringraft_raft::{EntryId, GroupId, Index, Loss, Membership, Memberships, Term};
-use ringraft_wal::{Disk, EntryBytes, RecordPlace, record};
+use ringraft_wal::{EntryBytes, RecordPlace, record};
 
 use crate::group::membership::encode;
 use crate::ports::views::{GroupView, MembershipView};
@@ -49,7 +49,7 @@ pub fn configuration_of(bytes: &[u8]) -> Result<Option<Membership>, Configuratio
     brings_one.then(|| encode::decode(record::payload(bytes))).transpose()
 }
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Every replica hosted here, by group.
     pub fn group_views(&self) -> impl Iterator<Item = GroupView> + '_ {
         self.groups.iter().map(|replica| replica.inspect().view())
@@ -62,14 +62,12 @@ impl<D: Disk> Shard<D> {
     }
 
     /// The bytes of the entries that the replica of a group does not know to be committed.
-    #[doc(hidden)]
     #[must_use]
     pub fn uncommitted_bytes(&self, group: u32) -> u64 {
         self.groups.get(GroupId(group)).map_or(0, |replica| replica.core().uncommitted_bytes())
     }
 
     /// Whether the oldest segment of the log is finished and holds no entry that is still needed.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_dead_segment(&self) -> bool {
         let wal = &self.io.storage.wal;
@@ -117,28 +115,24 @@ impl<D: Disk> Shard<D> {
     }
 
     /// The memory that the states of its replicas hold at this moment, also those that are being built.
-    #[doc(hidden)]
     #[must_use]
     pub fn state_memory_bytes(&self) -> u64 {
         self.groups.iter().map(|group| group.footprint().held_bytes).sum::<u64>() + self.io.background.leftovers.bytes()
     }
 
     /// The number of slices of long tasks that the shard has run.
-    #[doc(hidden)]
     #[must_use]
     pub fn slices(&self) -> u64 {
         self.io.background.slices
     }
 
     /// Whether the disk has refused a write of the log for want of space.
-    #[doc(hidden)]
     #[must_use]
     pub fn waits_for_space(&self) -> bool {
         self.io.storage.wal.waits_for_space()
     }
 
     /// The snapshots of leaders that have replaced a state here.
-    #[doc(hidden)]
     #[must_use]
     pub fn snapshots_installed(&self) -> u64 {
         self.io.counters.snapshots_installed

@@ -6,13 +6,12 @@
 //! Invariant: a voter counts only if this shard hears it. So a node that is cut off says 0.
 
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use crate::cluster_health::spare_voters;
 use crate::shard::Shard;
 use crate::shard::board::KnownGroups;
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// The failures that all groups of this shard survive. It is 0 too while one of them has no known leader or no majority.
     pub(super) fn failures_survived(&self, known: &KnownGroups) -> u32 {
         let silent = self.silent_peers();

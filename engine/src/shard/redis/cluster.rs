@@ -50,8 +50,8 @@ pub(super) fn plain(address: &str) -> String {
 }
 
 fn split(address: &str) -> (String, u16) {
-    let (host, port) = address.rsplit_once(':').unwrap_or((address, "0"));
-    (host.trim_matches(['[', ']']).to_owned(), port.parse().unwrap_or_default())
+    let (host, port) = ringraft_net::address::split(address).unwrap_or((address, 0));
+    (host.trim_matches(['[', ']']).to_owned(), port)
 }
 
 fn endpoints(Reachable { topology, shown }: &Reachable) -> Vec<Endpoint> {

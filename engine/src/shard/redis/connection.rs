@@ -1,7 +1,7 @@
 //! One Redis connection while its commands run: it answers them, or turns them into requests to a group.
 
 use ringraft_access::ClusterRight;
-use ringraft_net::internal::RequestEnd;
+use ringraft_net::protocols::RequestEnd;
 use ringraft_net::redis::commands::Class;
 use ringraft_net::redis::{Answer, reply};
 use ringraft_net::wire::{OperationRef, Outcome};

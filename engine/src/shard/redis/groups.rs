@@ -15,9 +15,10 @@
 
 use std::ops::Range;
 
-use ringraft_net::internal::{RequestEnd, groups_of_prefix, matched_prefix};
+use ringraft_net::protocols::RequestEnd;
+use ringraft_net::range_groups::groups_of_prefix;
 use ringraft_net::redis::commands::{Class, Command, Verb};
-use ringraft_net::redis::{Words, reply};
+use ringraft_net::redis::{Words, matched_prefix, reply};
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::GroupId;
 
@@ -61,7 +62,7 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     let merge = match command.verb {
         Verb::RandomKey => return choose(client, &groups, last, keys),
         Verb::DbSize => Merge::Sum,
-        Verb::Keys if keys > shard.tuning.redis_keys_max => {
+        Verb::Keys if keys > shard.settings.live.redis_keys_max => {
             client.shard.counters.redis_keys_refused += 1;
             return client.refuse("ERR there are too many keys for KEYS: use SCAN");
         }

@@ -35,8 +35,7 @@ mod time;
 mod transaction;
 
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::{CommandError, read_inline};
-use ringraft_net::redis::{self, Arguments, Read, Words, respell};
+use ringraft_net::redis::{self, Arguments, CommandError, Read, Words, read_inline, respell};
 
 use self::blocking::BlockedClients;
 use self::connection::{Connection, Next};

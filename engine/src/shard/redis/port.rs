@@ -2,23 +2,21 @@
 //!
 //! It reads groups and routes, and writes only to clients and counters. It reaches neither the disk nor a peer.
 
-use ringraft_net::internal::HealthReport;
-use ringraft_net::internal::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::limits::Limits;
+use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::slots;
+use ringraft_net::status_report::Counters;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::cluster;
 use crate::group::Group;
 use crate::metrics::group_requests::{GroupRequests, RequestKind};
-use crate::metrics::readings::ShardCounters;
 use crate::metrics::record::Tally;
 use crate::metrics::requests::RequestStats;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::Now;
 use crate::ports::peers::Peers;
-use crate::ports::settings::Tuning;
 use crate::shard::control::Leaders;
 use crate::shard::groups::Groups;
 use crate::shard::port::ShardPort;
@@ -38,7 +36,6 @@ pub(in crate::shard) enum RedisAction {
 /// The shard, as the front end sees it.
 pub(in crate::shard) struct RedisPort<'a> {
     pub(super) settings: &'a ShardSettings,
-    pub(super) tuning: &'a Tuning,
     pub(super) groups: &'a Groups,
     pub(super) leaders: &'a Leaders,
     pub(super) peers: &'a Peers,
@@ -48,7 +45,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) now: Now,
     pub(super) ticks: u64,
     pub(super) clients: &'a mut Clients,
-    pub(super) counters: &'a mut ShardCounters,
+    pub(super) counters: &'a mut Counters,
     pub(super) tally: &'a mut Tally,
     requests: &'a mut RequestStats,
     group_requests: &'a mut GroupRequests,
@@ -64,13 +61,12 @@ pub(super) enum Responder {
 
 impl<'a> RedisPort<'a> {
     #[inline]
-    pub(in crate::shard) fn new<D: Disk>(shard: ShardPort<'a, D>, leaders: &'a Leaders) -> Self {
+    pub(in crate::shard) fn new(shard: ShardPort<'a>, leaders: &'a Leaders) -> Self {
         let ShardPort { settings, groups, io, ticks, .. } = shard;
         let (now, peers, health) = (io.now(), &io.peers, io.capacity.health());
         let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
         Self {
             settings,
-            tuning: &io.tuning,
             groups,
             leaders,
             peers,

@@ -13,7 +13,7 @@
 //! is sent only after that check, because this node may no longer lead. A script has the permissions of its client. It
 //! loses at most once, unless a key expires or the leader changes.
 
-use ringraft_net::internal::{RequestEnd, RequestTime};
+use ringraft_net::protocols::{RequestEnd, RequestTime};
 use ringraft_net::redis::{Value, commands, error_of, reply, respell};
 use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef};
 use ringraft_scripts::{Interpreter, Script};
@@ -285,7 +285,7 @@ impl ScriptHost<'_, '_, '_> {
         let script = Script { source: &call.source, keys, arguments };
         let (reply, time) = interpreter.run(script, |words, out| self.carry_out(call, words, out));
         call.reply = self.dry_run.as_ref().and_then(|run| run.reached_limit()).map_or(reply, error);
-        self.shard.tuning.script_time.unwrap_or(time)
+        self.shard.settings.script_time.unwrap_or(time)
     }
 
     /// Keeps the changes of a script, unless it has failed or must wait for its user's limits.

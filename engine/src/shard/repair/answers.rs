@@ -5,9 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::wire::{GroupWitness, PROTOCOL_VERSION_BEFORE, RepairAnswer, RepairQuestion};
+use ringraft_net::wire::{GroupWitness, RepairAnswer, RepairQuestion};
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use crate::shard::lifecycle::replica_start::floor;
 use crate::shard::port::ShardPort;
@@ -19,12 +18,12 @@ pub(super) struct Answers(BTreeMap<NodeId, (u64, RepairAnswer)>);
 impl Answers {
     /// Prepares the answer to a question. With `has_log` it describes each group; otherwise it is empty, which says
     /// that this shard has no log either.
-    pub(super) fn on_question<D: Disk>(
+    pub(super) fn on_question(
         &mut self,
         from: NodeId,
         question: RepairQuestion,
         has_log: bool,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) {
         if self.0.get(&from).is_some_and(|(_, answer)| answer.question == question) {
             return;
@@ -41,16 +40,16 @@ impl Answers {
     }
 
     /// Sends the answers that are durable.
-    pub(super) fn send<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn send(&mut self, shard: &mut ShardPort<'_>) {
         let durable = shard.io.storage.wal.durable_sequence();
         for (to, (_, answer)) in self.0.extract_if(.., |_, (sequence, _)| *sequence <= durable) {
-            shard.io.peers.send_since(PROTOCOL_VERSION_BEFORE, to, |out| answer.append_frame(out));
+            shard.io.peers.send_frame(to, |out| answer.append_frame(out));
         }
     }
 }
 
 /// What this shard knows about a group: its term, its last entry, and whether `asker` is a member.
-fn witness<D: Disk>(group: GroupId, asker: NodeId, shard: &ShardPort<'_, D>) -> GroupWitness {
+fn witness(group: GroupId, asker: NodeId, shard: &ShardPort<'_>) -> GroupWitness {
     let wal = &shard.io.storage.wal;
     let (term, floor) = (wal.hard_state(group.0).map_or(0, |state| state.current_term), floor(wal.beginning(group.0)));
     let stored = GroupWitness { term, floor_term: floor.term, floor_index: floor.index, ..GroupWitness::default() };

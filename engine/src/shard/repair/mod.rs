@@ -20,10 +20,10 @@
 mod answers;
 mod inquiry;
 
+use ringraft_net::status_report::RepairProgress;
 use ringraft_net::wire;
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::internal::LOST;
-use ringraft_wal::{Disk, WalError};
+use ringraft_wal::{LOST, WalError};
 
 use self::answers::Answers;
 use self::inquiry::{Bound, Inquiry, NoBound};
@@ -52,7 +52,6 @@ pub enum RepairStep {
 
 impl RepairStep {
     /// The file operation that carries out this step for shard number `shard`.
-    #[doc(hidden)]
     #[must_use]
     pub fn task(self, shard: u16) -> Task {
         match self {
@@ -62,18 +61,6 @@ impl RepairStep {
             Self::FreeSpace => Task::FreeSpace(shard),
         }
     }
-}
-
-/// The progress of a repair.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-#[non_exhaustive]
-pub struct RepairStatus {
-    /// `asking` while the shard has no replicas, then `filling`.
-    pub stage: &'static str,
-    /// The nodes whose answers are missing.
-    pub waits_for: Vec<u64>,
-    /// The groups that have not caught up.
-    pub groups_left: Vec<u32>,
 }
 
 #[derive(Debug)]
@@ -127,20 +114,15 @@ impl Repair {
         self.lost.binary_search(&group).is_ok()
     }
 
-    pub(super) fn on_question<D: Disk>(
-        &mut self,
-        from: NodeId,
-        question: wire::RepairQuestion,
-        shard: &mut ShardPort<'_, D>,
-    ) {
+    pub(super) fn on_question(&mut self, from: NodeId, question: wire::RepairQuestion, shard: &mut ShardPort<'_>) {
         self.answers.on_question(from, question, !self.is_log_new, shard);
     }
 
-    pub(super) fn on_answer<D: Disk>(
+    pub(super) fn on_answer(
         &mut self,
         from: NodeId,
         mut answer: wire::RepairAnswer,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Result<(), PeerError> {
         if ![0, shard.groups.ids().count()].contains(&answer.groups.len()) {
             return Err(PeerError::RepairAnswer { from, groups: answer.groups.len() });
@@ -157,7 +139,7 @@ impl Repair {
     }
 
     /// Once per tick.
-    pub(super) fn tick<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick(&mut self, shard: &mut ShardPort<'_>) {
         self.answers.send(shard);
         match &mut self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
@@ -171,9 +153,7 @@ impl Repair {
                     None if shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks) > 0 => {}
                     None => {
                         for node in missing {
-                            shard.io.peers.send_since(wire::PROTOCOL_VERSION_BEFORE, *node, |out| {
-                                inquiry.question.append_frame(out)
-                            });
+                            shard.io.peers.send_frame(*node, |out| inquiry.question.append_frame(out));
                         }
                     }
                 }
@@ -192,7 +172,7 @@ impl Repair {
         }
     }
 
-    pub(super) fn step<D: Disk>(&self, shard: &ShardPort<'_, D>) -> Option<RepairStep> {
+    pub(super) fn step(&self, shard: &ShardPort<'_>) -> Option<RepairStep> {
         let lacks_space = || rules::frees_damaged_log(shard.io.storage.wal.stats().disk_full, &shard.io.capacity);
         match self.stage.as_ref()? {
             Stage::Asking { .. } => None,
@@ -209,7 +189,7 @@ impl Repair {
     }
 
     /// The host has done the step.
-    pub(super) fn advance<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn advance(&mut self, shard: &mut ShardPort<'_>) {
         if let Some(Stage::Writing(_)) = self.stage.take() {
             debug_assert!(
                 rules::may_replace_log(true, shard.io.storage.wal.durable_sequence(), self.bounds_sequence),
@@ -228,20 +208,24 @@ impl Repair {
         }
     }
 
-    pub(super) fn status(&self, groups: &super::groups::Groups) -> Option<RepairStatus> {
+    pub(super) fn status(&self, groups: &super::groups::Groups) -> Option<RepairProgress> {
         let waits_for = match self.stage.as_ref()? {
             Stage::Asking { missing, .. } => missing.iter().map(|node| node.0).collect(),
             Stage::Writing(_) | Stage::Failed(_) => Vec::new(),
             Stage::Filling => {
                 let groups_left = groups.iter().filter(|group| !group.is_whole()).map(|group| group.id().0).collect();
-                return Some(RepairStatus { stage: "filling", waits_for: Vec::new(), groups_left });
+                return Some(RepairProgress { stage: String::from("filling"), waits_for: Vec::new(), groups_left });
             }
         };
-        Some(RepairStatus { stage: "asking", waits_for, groups_left: self.lost.iter().map(|group| group.0).collect() })
+        Some(RepairProgress {
+            stage: String::from("asking"),
+            waits_for,
+            groups_left: self.lost.iter().map(|group| group.0).collect(),
+        })
     }
 
     /// Logs what the repair waits for. Each cause has its own topic, so that the log shows a change at once.
-    fn warn<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    fn warn(&mut self, shard: &mut ShardPort<'_>) {
         let Some(status) = self.status(shard.groups) else { return };
         let (at, peers) = (shard.settings.shard, &shard.io.peers);
         let (topic, cause) = match &self.stage {
@@ -293,17 +277,17 @@ fn named(nodes: impl Iterator<Item = NodeId>) -> Option<String> {
 
 /// Whether all records are durable and followed by a durability mark. Without the mark, damage to the last record would
 /// look like a torn write.
-fn is_settled<D: Disk>(Storage { wal, .. }: &Storage<D>) -> bool {
+fn is_settled(Storage { wal, .. }: &Storage) -> bool {
     wal.durable_sequence() == wal.accepted_sequence() && !wal.wants_mark()
 }
 
-fn write<D: Disk>(bound: &Bound, shard: &mut ShardPort<'_, D>) -> Result<(), WalError> {
+fn write(bound: &Bound, shard: &mut ShardPort<'_>) -> Result<(), WalError> {
     let Bound { group, term, floor, is_member } = *bound;
     let me = shard.settings.node;
     let Storage { wal, disk, .. } = &mut shard.io.storage;
     if let Some(state) = rules::hard_state_after_repair(term, me) {
-        wal.append_hard_state(group.0, state.current_term, state.voted_for.map(|node| node.0), disk)?;
+        wal.append_hard_state(group.0, state.current_term, state.voted_for.map(|node| node.0), disk.as_mut())?;
     }
     let held = is_member || group == CONTROL_GROUP || shard.settings.topology.replicas(group).contains(&me);
-    wal.append_beginning(group.0, rules::beginning_after_repair(floor, held), disk).map(|_| ())
+    wal.append_beginning(group.0, rules::beginning_after_repair(floor, held), disk.as_mut()).map(|_| ())
 }

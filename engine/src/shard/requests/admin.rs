@@ -1,12 +1,10 @@
 //! Checks and audits an operator's request, and gives it to the part that handles it.
 
 use ringraft_access::{ClusterRight, change};
-use ringraft_net::internal::AdminCommand::{self, Plain};
-use ringraft_net::internal::drain_reply;
 use ringraft_net::slots;
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_net::wire::AdminCommand::{self, Plain};
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, drain_reply};
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use crate::group::Group;
 use crate::group::snapshots::Purpose;
@@ -24,7 +22,7 @@ pub(super) struct AdminCall {
     pub(super) requester: Requester,
 }
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Answers an operator's request, or passes it to the part that answers it later.
     pub(super) fn take_admin(&mut self, AdminCall { request, timeout_ms, requester }: AdminCall) -> Handled {
         let (control, shard) = (&mut self.control, &mut port!(self));
@@ -116,11 +114,11 @@ fn authorize(request: &AdminRequest, client: ConnectionId, clients: &mut Clients
 }
 
 /// Passes a request to a group's replica, if that is here.
-fn ask_replica<D: Disk>(
+fn ask_replica(
     group: u32,
     control: &Control,
-    shard: &mut ShardPort<'_, D>,
-    ask: impl FnOnce(&mut Group, &mut Io<D>) -> Handled,
+    shard: &mut ShardPort<'_>,
+    ask: impl FnOnce(&mut Group, &mut Io) -> Handled,
 ) -> Handled {
     let settings = shard.settings;
     if group >= settings.groups {

@@ -53,7 +53,6 @@ use ringraft_net::wire::{
     self, ArchivedRequest, Consistency, OperationRef, Outcome, PROTOCOL_VERSION_BEFORE, Position, RequestClass,
 };
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::buffers::RequestBuffers;
 use super::lanes::Lanes;
@@ -146,10 +145,10 @@ struct Demand {
 }
 
 /// The parts of a shard that are needed to admit requests to their groups.
-pub(in crate::shard) struct Admission<'a, D: Disk> {
+pub(in crate::shard) struct Admission<'a> {
     pub(super) settings: &'a ShardSettings,
     pub(super) groups: &'a mut Groups,
-    pub(super) io: &'a mut Io<D>,
+    pub(super) io: &'a mut Io,
     pub(super) ticks: u64,
     pub(super) buffers: &'a mut RequestBuffers,
     pub(super) lanes: &'a mut Lanes,
@@ -161,10 +160,10 @@ pub(in crate::shard) struct Admission<'a, D: Disk> {
     is_access_enforced: bool,
 }
 
-impl<'a, D: Disk> Admission<'a, D> {
+impl<'a> Admission<'a> {
     #[inline]
     pub(in crate::shard) fn new(
-        shard: ShardPort<'a, D>,
+        shard: ShardPort<'a>,
         buffers: &'a mut RequestBuffers,
         lanes: &'a mut Lanes,
         control: &'a Control,
@@ -494,12 +493,7 @@ fn stopping_outcome(settings: &ShardSettings, replica: &Group, speaks_redis: boo
 
 /// Refuses a request that needs the leader, unless this replica leads. Any replica serves follower and stale reads.
 #[inline]
-fn check_role<D: Disk>(
-    replica: &Group,
-    valid: ValidRequest<'_>,
-    settings: &ShardSettings,
-    io: &Io<D>,
-) -> Result<(), Outcome> {
+fn check_role(replica: &Group, valid: ValidRequest<'_>, settings: &ShardSettings, io: &Io) -> Result<(), Outcome> {
     let consistency = valid.request.consistency.to_native();
     let needs_leader =
         valid.class != RequestClass::Read || matches!(consistency, Consistency::Linearizable | Consistency::Lease);
@@ -511,7 +505,7 @@ fn check_role<D: Disk>(
 
 /// The refusal of a replica that does not lead.
 #[cold]
-fn not_leader_outcome<D: Disk>(replica: &Group, settings: &ShardSettings, io: &Io<D>) -> Outcome {
+fn not_leader_outcome(replica: &Group, settings: &ShardSettings, io: &Io) -> Outcome {
     let leader = replica.core().leader();
 
     // If no leader is known and the disk is full, name that as the likely cause.
@@ -523,20 +517,20 @@ fn not_leader_outcome<D: Disk>(replica: &Group, settings: &ShardSettings, io: &I
 }
 
 /// Whether the log waits for disk space, or has stayed too full for this shard to lead.
-fn is_too_full_to_lead<D: Disk>(io: &Io<D>) -> bool {
+fn is_too_full_to_lead(io: &Io) -> bool {
     io.storage.wal.waits_for_space() || (io.capacity.limits().is_log_stuck && !io.storage.has_space_to_lead())
 }
 
 /// Refuses a write with a command that a member's release may not know. Every replica has to execute what is logged.
 #[inline]
-fn check_members_understand<D: Disk>(valid: ValidRequest<'_>, io: &Io<D>) -> Result<(), Outcome> {
+fn check_members_understand(valid: ValidRequest<'_>, io: &Io) -> Result<(), Outcome> {
     if valid.class != RequestClass::Write {
         return Ok(());
     }
 
     // Every member speaks at least `PROTOCOL_VERSION_BEFORE`.
     let needed_version = valid.request.since();
-    if needed_version > PROTOCOL_VERSION_BEFORE && !io.peers.all_understand(needed_version) {
+    if needed_version > PROTOCOL_VERSION_BEFORE && !io.peers.cluster_protocol.all_understand(needed_version) {
         let message =
             String::from("a member may run an older release, which does not know this command: upgrade it first");
         return Err(Outcome::Unavailable { message });
@@ -568,13 +562,13 @@ fn awaits_first_commit(replica: &Group) -> bool {
 ///
 /// A repeated request of a script skips this function, so it always passes.
 #[inline]
-fn check_load<D: Disk>(
+fn check_load(
     replica: &Group,
     demand: Demand,
     buffers: &RequestBuffers,
     lines: &Lines,
     settings: &ShardSettings,
-    io: &Io<D>,
+    io: &Io,
 ) -> Result<(), Wait> {
     let group = replica.id();
     let has_line = |lack| lines.has(Wait::Load(group, lack));
@@ -616,12 +610,12 @@ fn backlog_bytes(replica: &Group) -> u64 {
 /// Stops a write that the memory of a voter, the disks of a majority or the log cannot take. The write waits if the
 /// shortage is brief, and is refused otherwise.
 #[cold]
-fn check_capacity<D: Disk>(
+fn check_capacity(
     request: &ArchivedRequest,
     requester: Requester,
     replica: &mut Group,
     settings: &ShardSettings,
-    io: &mut Io<D>,
+    io: &mut Io,
 ) -> Result<(), NotAdmitted> {
     let growth = replica.state.machine().growth(request);
     let voters = replica.core().membership().voters();
@@ -678,7 +672,7 @@ fn spare_voters(voters: &[NodeId], settings: &ShardSettings, peers: &Peers) -> u
 }
 
 /// The message for a write that the disk of this node cannot take.
-fn own_disk_message<D: Disk>(connection: ConnectionId, NodeId(node): NodeId, io: &Io<D>) -> String {
+fn own_disk_message(connection: ConnectionId, NodeId(node): NodeId, io: &Io) -> String {
     let detail = if io.capacity.limits().is_held_by_backup {
         format!(" (node {node}, where a backup still reads a snapshot whose space the next one needs)")
     } else if io.clients.speaks_redis(connection) {
@@ -706,7 +700,7 @@ fn queue_write(proposal: Proposal, has_commands: bool, replica: &mut Group) -> u
 
 /// Builds the proposal that opens a session. The leader encodes it anew with the salt, so only the group comes from the
 /// client (`opening.rs`).
-fn session_proposal<D: Disk>(group: GroupId, salt: u64, requester: Requester, io: &Io<D>) -> Proposal {
+fn session_proposal(group: GroupId, salt: u64, requester: Requester, io: &Io) -> Proposal {
     let mut bytes = Vec::new();
     append_open_session(group.0, salt, &mut bytes);
 

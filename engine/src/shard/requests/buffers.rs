@@ -6,8 +6,7 @@
 use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
-
-use crate::metrics::readings::ShardCounters;
+use ringraft_net::status_report::Counters;
 
 /// Limit on the memory of spare buffers: enough for a thousand connections with a write in flight each. Buffers are
 /// reused because a new one must be zeroed, which costs more than a put.
@@ -24,7 +23,7 @@ pub(in crate::shard) struct RequestBuffers {
 
 impl RequestBuffers {
     /// An unshared buffer, reused if possible.
-    pub(in crate::shard) fn take(&mut self, counters: &mut ShardCounters) -> Rc<ReceiveBuffer> {
+    pub(in crate::shard) fn take(&mut self, counters: &mut Counters) -> Rc<ReceiveBuffer> {
         counters.buffers_allocated += u64::from(self.spare.is_empty());
         let spare = self.spare.pop().inspect(|buffer| self.spare_bytes -= buffer.capacity());
         debug_assert!(spare.as_ref().is_none_or(|buffer| Rc::strong_count(buffer) == 1), "no request refers to it");
@@ -75,7 +74,7 @@ mod tests {
 
     /// Holds a write of each of `count` connections, and ends them all. Returns the buffers that had to be allocated.
     fn round(buffers: &mut RequestBuffers, count: usize, spare_bytes_max: u64) -> u64 {
-        let mut counters = ShardCounters::default();
+        let mut counters = Counters::default();
         let write = |_| {
             let mut buffer = buffers.take(&mut counters);
             let unshared = Rc::get_mut(&mut buffer).unwrap();
@@ -106,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_buffer_without_a_write_is_free_at_once() {
-        let (mut buffers, mut counters) = (RequestBuffers::default(), ShardCounters::default());
+        let (mut buffers, mut counters) = (RequestBuffers::default(), Counters::default());
         for _ in 0..3 {
             let mut buffer = buffers.take(&mut counters);
             Rc::get_mut(&mut buffer).unwrap().extend(b"a read");

@@ -7,14 +7,12 @@ use std::rc::Rc;
 use ringraft_access::ClusterRight;
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{self, Frame, FrameKind};
-use ringraft_net::internal::admin_timeout_ms;
 use ringraft_net::wire;
-use ringraft_wal::Disk;
+use ringraft_net::wire::admin_timeout_ms;
 
-use super::admin;
 use super::admission::Admission;
 use super::waiting::WaitingRequests;
-use super::watches;
+use super::{admin, watches};
 use crate::ports::clients::{ConnectionId, Requester};
 use crate::ports::io::Handled;
 use crate::ports::protocol_error::ClientError;
@@ -23,7 +21,7 @@ use crate::shard::observe::report::error_json;
 use crate::shard::port::port;
 use crate::shard::redis::{Redis, RedisAction, RedisPort};
 
-impl<D: Disk> Shard<D> {
+impl Shard {
     /// Processes the bytes that a client sent. It takes complete frames together with their buffer, and leaves an incomplete
     /// frame in a fresh one. While the connection is [full](crate::ports::clients::Clients::is_full), complete frames stay
     /// too: the host stops reading, and calls again after it has sent some replies.
@@ -148,7 +146,7 @@ impl<D: Disk> Shard<D> {
     }
 
     #[inline]
-    fn admission(&mut self) -> (&mut WaitingRequests, Admission<'_, D>) {
+    fn admission(&mut self) -> (&mut WaitingRequests, Admission<'_>) {
         (&mut self.waiting, Admission::new(port!(self), &mut self.buffers, self.redis.lanes(), &self.control))
     }
 }

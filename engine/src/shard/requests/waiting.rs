@@ -51,7 +51,6 @@ use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{Frame, FrameKind};
 use ringraft_net::wire;
 use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
 use super::admission::{Admission, Attempt, NotAdmitted};
 use super::batch::{Encoded, RequestBatch, Step, early_reply_bytes, reply_size};
@@ -83,12 +82,7 @@ impl WaitingRequests {
     }
 
     /// Admits a batch of the Redis front end as far as possible, and keeps the rest.
-    pub(super) fn submit<D: Disk>(
-        &mut self,
-        connection: ConnectionId,
-        batch: RequestBatch,
-        shard: &mut Admission<'_, D>,
-    ) {
+    pub(super) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch, shard: &mut Admission<'_>) {
         // A queued write refers to its bytes in a receive buffer, as if a native client had sent them.
         let mut buffer = shard.buffers.take(&mut shard.io.counters);
         Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
@@ -103,12 +97,12 @@ impl WaitingRequests {
 
     /// Admits a native request, refuses it, or keeps a copy of it.
     #[inline]
-    pub(super) fn request<D: Disk>(
+    pub(super) fn request(
         &mut self,
         connection: ConnectionId,
         buffer: &Rc<ReceiveBuffer>,
         parsed: &Frame<'_>,
-        shard: &mut Admission<'_, D>,
+        shard: &mut Admission<'_>,
     ) {
         let requester = Requester { connection, correlation: parsed.correlation };
         let mut attempt = shard.first_attempt();
@@ -129,7 +123,7 @@ impl WaitingRequests {
     }
 
     /// Tries the waiting requests again. Returns whether any has stopped waiting.
-    pub(super) fn retry<D: Disk>(&mut self, shard: &mut Admission<'_, D>) -> bool {
+    pub(super) fn retry(&mut self, shard: &mut Admission<'_>) -> bool {
         // Begin with empty lines, which each batch joins again if it still waits. So only older batches hold it up.
         let batches = std::mem::take(self).batches;
 
@@ -165,7 +159,7 @@ impl WaitingRequests {
     }
 
     /// Puts a batch at the end of the line. If no step of it is left, gives its buffer back instead.
-    fn keep_or_release<D: Disk>(&mut self, open: OpenBatch, shard: &mut Admission<'_, D>) {
+    fn keep_or_release(&mut self, open: OpenBatch, shard: &mut Admission<'_>) {
         // A finished batch still remembers its last wait.
         let wait = if open.steps.is_empty() { None } else { open.wait };
 
@@ -283,7 +277,7 @@ impl OpenBatch {
     }
 
     /// Admits or refuses steps until one must wait.
-    fn advance<D: Disk>(&mut self, lines: &Lines, shard: &mut Admission<'_, D>) {
+    fn advance(&mut self, lines: &Lines, shard: &mut Admission<'_>) {
         let steps_before = self.steps.len();
 
         while let Some(step) = self.steps.pop_front() {
@@ -323,7 +317,7 @@ impl OpenBatch {
     /// The step waits for the scripts that are in the lanes by this time, such as the earlier ones of its batch.
     /// With `keeps_turn`, it waits for no later script than the step before it did. Without that exception, each
     /// request of a pipeline to one slot could wait anew for the scripts of other clients.
-    fn begin_next_step<D: Disk>(&mut self, keeps_turn: bool, shard: &Admission<'_, D>) {
+    fn begin_next_step(&mut self, keeps_turn: bool, shard: &Admission<'_>) {
         let mut next = shard.first_attempt();
         next.arrived_us = self.attempt.arrived_us;
         if keeps_turn {
@@ -335,7 +329,7 @@ impl OpenBatch {
     }
 
     /// Whether `step` and the next step are requests to the same hash slot.
-    fn has_slot_of_next<D: Disk>(&self, step: &Step, shard: &mut Admission<'_, D>) -> bool {
+    fn has_slot_of_next(&self, step: &Step, shard: &mut Admission<'_>) -> bool {
         let Some(queue) = shard.io.clients.queue(self.connection) else { return false };
         let slot_of = |step: &Step| match step {
             Step::Request(request) => queue.open_request(request.correlation)?.slot,
@@ -358,7 +352,7 @@ impl OpenBatch {
 
     /// Whether the first step may wait any longer. Every deadline of a wait is decided here. Only the first batch of a
     /// line is tried, so only it can time out.
-    fn may_keep_waiting<D: Disk>(&self, wait: Wait, shard: &mut Admission<'_, D>) -> bool {
+    fn may_keep_waiting(&self, wait: Wait, shard: &mut Admission<'_>) -> bool {
         let waited_ticks = shard.ticks - self.since_tick;
         match wait {
             // Of the waits under load, only that for the voters' memory or disk space times out. It gets four election
@@ -376,7 +370,7 @@ impl OpenBatch {
         }
     }
 
-    fn refuse<D: Disk>(&self, step: &Step, refusal: NotAdmitted, shard: &mut Admission<'_, D>) {
+    fn refuse(&self, step: &Step, refusal: NotAdmitted, shard: &mut Admission<'_>) {
         // The step has waited in vain, and its client may repeat it. The later commands of the pipeline must be refused
         // too, or they would take effect first.
         if refusal.wait.is_some() {
@@ -393,12 +387,7 @@ impl OpenBatch {
     // One try of a step.
 
     /// Admits a request, or checks that a script may enter its lane, the queue of scripts for its hash slot.
-    fn try_step<D: Disk>(
-        &mut self,
-        step: &Step,
-        lines: &Lines,
-        shard: &mut Admission<'_, D>,
-    ) -> Result<(), NotAdmitted> {
+    fn try_step(&mut self, step: &Step, lines: &Lines, shard: &mut Admission<'_>) -> Result<(), NotAdmitted> {
         if self.is_plan_outdated()
             && let Some(queue) = shard.io.clients.queue(self.connection)
         {
@@ -424,12 +413,7 @@ impl OpenBatch {
     }
 
     /// Admits a request. Its path and its shares were chosen on arrival, so they are first checked again.
-    fn try_request<D: Disk>(
-        &mut self,
-        request: &Encoded,
-        lines: &Lines,
-        shard: &mut Admission<'_, D>,
-    ) -> Result<(), NotAdmitted> {
+    fn try_request(&mut self, request: &Encoded, lines: &Lines, shard: &mut Admission<'_>) -> Result<(), NotAdmitted> {
         let correlation = request.correlation;
         let head = &self.buffer.filled()[request.range.clone()];
 
@@ -457,7 +441,7 @@ impl OpenBatch {
     }
 
     /// Whether a read that was planned as early can take effect at once, and its reply has space to wait.
-    fn is_still_early<D: Disk>(&self, head: &[u8], shard: &mut Admission<'_, D>) -> bool {
+    fn is_still_early(&self, head: &[u8], shard: &mut Admission<'_>) -> bool {
         // The turn's budget for reads is used up. This applies even without a wait, or one pipeline of reads could scan
         // many large collections at once.
         if shard.io.clients.is_slice_used_up() {
@@ -480,7 +464,7 @@ impl OpenBatch {
     ///
     /// # Errors
     /// The connection's budget for replies is exhausted, so earlier replies must leave first.
-    fn check_reply_budget<D: Disk>(&self, head: &[u8], shard: &Admission<'_, D>) -> Result<usize, Wait> {
+    fn check_reply_budget(&self, head: &[u8], shard: &Admission<'_>) -> Result<usize, Wait> {
         let outgoing_bytes_max = shard.io.clients.outgoing_bytes_max();
 
         // A reply that is long, or whose length is unknown, reserves the most that one reply can.
@@ -496,7 +480,7 @@ impl OpenBatch {
 }
 
 /// Estimates the reply to an encoded request that is about to go into the log; `None` if there is no estimate.
-fn logged_reply_size<D: Disk>(head: &[u8], shard: &Admission<'_, D>) -> Option<ReplySize> {
+fn logged_reply_size(head: &[u8], shard: &Admission<'_>) -> Option<ReplySize> {
     let (request, replica) = request_and_replica(head, shard)?;
     let machine = replica.state.machine();
 
@@ -509,10 +493,7 @@ fn logged_reply_size<D: Disk>(head: &[u8], shard: &Admission<'_, D>) -> Option<R
 }
 
 /// Views an encoded request, and finds the replica of its group; `None` if it is malformed or has no replica here.
-fn request_and_replica<'a, D: Disk>(
-    head: &'a [u8],
-    shard: &'a Admission<'_, D>,
-) -> Option<(&'a wire::ArchivedRequest, &'a Group)> {
+fn request_and_replica<'a>(head: &'a [u8], shard: &'a Admission<'_>) -> Option<(&'a wire::ArchivedRequest, &'a Group)> {
     let request = wire::view_request(head).ok()?;
     let group = wire::group_of_request(request, shard.settings.groups).ok()?;
     let replica = shard.groups.get(GroupId(group))?;

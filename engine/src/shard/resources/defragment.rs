@@ -8,7 +8,6 @@
 //! other pass may have left new waste behind, so writes wait for the next pass.
 
 use ringraft_raft::GroupId;
-use ringraft_wal::Disk;
 
 use crate::background::Pace;
 use crate::capacity::memory::{MemoryLimits, MemoryUse, working_bytes};
@@ -61,11 +60,11 @@ impl Defragmenter {
     }
 
     /// Processes the measurement of a tick. Returns the bytes of waste that a pass would not free.
-    pub(super) fn lasting_waste_bytes<D: Disk>(
+    pub(super) fn lasting_waste_bytes(
         &mut self,
         node: &MemoryUse,
         resources: &Resources,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> u64 {
         let waste_bytes = node.waste_bytes(resources.resident_bytes + resources.kernel_bytes);
         let deleted_bytes_max = working_bytes(resources.memory_budget_bytes) / 16;
@@ -87,7 +86,7 @@ impl Defragmenter {
     }
 
     /// Begins a pass if one is due.
-    pub(super) fn tick<D: Disk>(&mut self, node: &MemoryUse, shard: &ShardPort<'_, D>) {
+    pub(super) fn tick(&mut self, node: &MemoryUse, shard: &ShardPort<'_>) {
         let memory = &shard.io.capacity.limits().memory;
         let is_urgent = memory.until_wait_bytes <= 0;
         let may_begin = match self.stage {

@@ -5,9 +5,8 @@
 //! *stuck*, whatever the cause.
 //! Invariant: nothing else sets `Io::capacity`.
 
-use ringraft_net::internal::HealthReport;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use super::sizes::{ENTRY_BYTES, GroupSizes};
 use crate::capacity::disk::{DiskLimits, DiskMeasurement, VolumeShare};
@@ -100,12 +99,12 @@ impl HealthMonitor {
     }
 
     /// Measures this shard's memory, posts it on the board, and reads the total of the node.
-    pub(super) fn share_memory<D: Disk>(
+    pub(super) fn share_memory(
         &mut self,
         board: &mut NodeBoard,
         request_bytes: usize,
         is_defragmenting: bool,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) {
         self.measure_groups(shard);
         let own = MemoryUse { is_defragmenting, ..self.measure_memory(request_bytes, shard) };
@@ -113,11 +112,11 @@ impl HealthMonitor {
     }
 
     /// Computes the memory and disk limits for the next tick.
-    pub(super) fn find_limits<D: Disk>(
+    pub(super) fn find_limits(
         &mut self,
         board: &mut NodeBoard,
         lasting_waste_bytes: u64,
-        shard: &ShardPort<'_, D>,
+        shard: &ShardPort<'_>,
     ) -> Pressure {
         let resources = board.resources();
         let memory = MemoryLimits::of(&MemoryMeasurement {
@@ -137,12 +136,7 @@ impl HealthMonitor {
     }
 
     /// Sets the capacity for the next tick. Sends the health report at once if it has changed much.
-    pub(super) fn set_capacity<D: Disk>(
-        &mut self,
-        pressure: &Pressure,
-        fitness: &Fitness,
-        shard: &mut HealthPort<'_, D>,
-    ) {
+    pub(super) fn set_capacity(&mut self, pressure: &Pressure, fitness: &Fitness, shard: &mut HealthPort<'_>) {
         let Pressure { mut limits, has_waited_long } = *pressure;
         let memory = limits.memory;
         fitness.describe(&mut limits.health);
@@ -170,7 +164,7 @@ impl HealthMonitor {
     }
 
     /// Adds up the sizes of the replicas again, if they may have changed.
-    fn measure_groups<D: Disk>(&mut self, shard: &ShardPort<'_, D>) {
+    fn measure_groups(&mut self, shard: &ShardPort<'_>) {
         let now = (shard.io.metrics.tally.applied, shard.io.peers.table.in_touch().count());
         let may_have_changed = self.measured_at.replace(now) != Some(now)
             || shard.settings.is_report_due(shard.ticks)
@@ -184,7 +178,7 @@ impl HealthMonitor {
     }
 
     /// The shard's whole memory use: its groups, its log and its connections.
-    fn measure_memory<D: Disk>(&self, request_bytes: usize, shard: &ShardPort<'_, D>) -> MemoryUse {
+    fn measure_memory(&self, request_bytes: usize, shard: &ShardPort<'_>) -> MemoryUse {
         let wal = &shard.io.storage.wal;
         let batch_bytes = wal.stats().cache_bytes as u64;
         // The cache exceeds its limit only by batches that wait for the disk.
@@ -199,12 +193,7 @@ impl HealthMonitor {
     }
 
     /// Measures the disk, and returns the limits of the next tick. Their credits are not computed yet.
-    fn limit_disk<D: Disk>(
-        &mut self,
-        memory: MemoryLimits,
-        board: &mut NodeBoard,
-        shard: &ShardPort<'_, D>,
-    ) -> TickLimits {
+    fn limit_disk(&mut self, memory: MemoryLimits, board: &mut NodeBoard, shard: &ShardPort<'_>) -> TickLimits {
         let (storage, log) = (&shard.io.storage, shard.io.storage.wal.stats());
         let config = storage.wal.config();
         let measured = DiskMeasurement {
@@ -254,7 +243,7 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(super) fn broadcast_report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn broadcast_report(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_>) {
         fitness.describe(&mut self.report);
         self.last_sent = self.report;
         for node in shard.peers.nodes().collect::<Vec<_>>() {
@@ -263,14 +252,14 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to one peer.
-    pub(super) fn send_report<D: Disk>(&self, node: NodeId, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn send_report(&self, node: NodeId, shard: &mut HealthPort<'_>) {
         let unix_ms = shard.peers.table.own_ms();
         shard.peers.send_health(node, HealthReport { sent_us: shard.now_us, unix_ms, ..self.report });
     }
 
     /// Handles a peer's health report. If that report or this shard's last one had no echo, answers at once, so that
     /// the peer can measure the round trip and trust this node's clock.
-    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn on_report(&self, from: NodeId, report: HealthReport, shard: &mut HealthPort<'_>) {
         let lacks_echo = report.echo_us == 0 || shard.peers.table.echo_us(from) == 0;
         shard.peers.table.record_health(from, report);
         if lacks_echo && report.sent_us > 0 {
@@ -280,7 +269,7 @@ impl HealthMonitor {
     }
 
     /// Once a second: warns the operator if memory or disk space is short.
-    pub(super) fn warn<D: Disk>(&self, shard: &mut HealthPort<'_, D>) {
+    pub(super) fn warn(&self, shard: &mut HealthPort<'_>) {
         let limits = *shard.capacity.limits();
         if limits.health.free_memory_bytes > 0 {
             shard.warnings.end(OUTGROWN);

@@ -14,9 +14,8 @@ mod sizes;
 mod starved;
 mod stranded;
 
-use ringraft_net::internal::{HealthReport, StateSizes};
+use ringraft_net::wire::{HealthReport, StateSizes};
 use ringraft_raft::NodeId;
-use ringraft_wal::Disk;
 
 use self::defragment::Defragmenter;
 use self::health::{HealthMonitor, Pressure};
@@ -38,24 +37,19 @@ pub(super) struct ShardResources {
 
 impl ShardResources {
     /// After a tick: measures memory and disk use together with the node's other shards, and computes the limits.
-    pub(super) fn measure<D: Disk>(
-        &mut self,
-        board: &mut NodeBoard,
-        request_bytes: usize,
-        shard: &ShardPort<'_, D>,
-    ) -> Pressure {
+    pub(super) fn measure(&mut self, board: &mut NodeBoard, request_bytes: usize, shard: &ShardPort<'_>) -> Pressure {
         self.health.share_memory(board, request_bytes, self.defragmenter.is_moving(), shard);
         let waste_bytes = self.defragmenter.lasting_waste_bytes(&self.health.node, board.resources(), shard);
         self.health.find_limits(board, waste_bytes, shard)
     }
 
     /// Applies the limits that [`Self::measure`] has computed.
-    pub(super) fn enforce<D: Disk>(
+    pub(super) fn enforce(
         &mut self,
         pressure: &Pressure,
         fitness: &Fitness,
         board: &NodeBoard,
-        shard: &mut ShardPort<'_, D>,
+        shard: &mut ShardPort<'_>,
     ) {
         self.health.set_capacity(pressure, fitness, &mut shard.for_health());
         self.shrinking.limit_log(&self.health.sizes, shard);
@@ -63,19 +57,19 @@ impl ShardResources {
     }
 
     /// Before the groups' tick: begins the work that frees memory and disk space.
-    pub(super) fn reclaim<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn reclaim(&mut self, shard: &mut ShardPort<'_>) {
         shrinking::drop_indexes(shard);
         self.defragmenter.tick(&self.health.node, shard);
         self.shrinking.tick(&self.health, shard);
     }
 
     /// After the groups' tick: checks again whether the next snapshot has space, because a snapshot may have begun.
-    pub(super) fn end_tick<D: Disk>(&self, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn end_tick(&self, shard: &mut ShardPort<'_>) {
         shrinking::note_crowding(&self.health.sizes, shard);
     }
 
     /// Once a second: warns the operator of shortages, and sends the health report and the state sizes to the peers.
-    pub(super) fn report<D: Disk>(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn report(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_>) {
         self.health.warn(&mut shard.for_health());
         self.health.broadcast_report(fitness, &mut shard.for_health());
         starved::broadcast_sizes(&mut self.sent_sizes, shard);
@@ -88,21 +82,21 @@ impl ShardResources {
     }
 
     /// Runs one slice of defragmenting, and returns its bytes of work.
-    pub(super) fn slice<D: Disk>(&mut self, shard: &mut ShardPort<'_, D>) -> u64 {
+    pub(super) fn slice(&mut self, shard: &mut ShardPort<'_>) -> u64 {
         self.defragmenter.slice(shard.ticks, shard.settings, shard.groups)
     }
 
     /// Sends the health report and the sizes of the states to a peer that has just connected.
-    pub(super) fn on_link<D: Disk>(&self, node: NodeId, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn on_link(&self, node: NodeId, shard: &mut ShardPort<'_>) {
         self.health.send_report(node, &mut shard.for_health());
         starved::send_sizes(node, shard);
     }
 
-    pub(super) fn on_report<D: Disk>(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn on_report(&self, from: NodeId, report: HealthReport, shard: &mut ShardPort<'_>) {
         self.health.on_report(from, report, &mut shard.for_health());
     }
 
-    pub(super) fn on_sizes<D: Disk>(&mut self, from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn on_sizes(&mut self, from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_>) {
         starved::on_sizes(from, sizes, shard);
         self.health.forget_sizes();
     }

@@ -13,9 +13,9 @@
 //! it. Entries that leaders retain for other members are released first. For a member that recovers from a snapshot
 //! they stay beyond the settings, until half of the space for the log is taken.
 
-use ringraft_net::internal::HealthReport;
+use ringraft_net::wire::HealthReport;
 use ringraft_raft::GroupId;
-use ringraft_wal::{Disk, Stats, WalConfig};
+use ringraft_wal::{Stats, WalConfig};
 
 use super::health::HealthMonitor;
 use super::sizes::{ENTRY_BYTES, GroupSizes, replay_excess_bytes};
@@ -78,7 +78,7 @@ impl SnapshotSettings {
 
 impl Shrinking {
     /// The number of files that the log keeps.
-    fn files_kept<D: Disk>(&self, sizes: &GroupSizes, shard: &ShardPort<'_, D>) -> u32 {
+    fn files_kept(&self, sizes: &GroupSizes, shard: &ShardPort<'_>) -> u32 {
         let config = shard.io.storage.wal.config();
         let files_kept = shard.io.capacity.limits().disk.files_kept;
         if shard.ticks >= self.trims_until {
@@ -90,7 +90,7 @@ impl Shrinking {
 
     /// After a measurement: limits the number of log files to what the volume and the data allow. A full log may borrow
     /// files beyond that limit if it must write in order to shrink.
-    pub(super) fn limit_log<D: Disk>(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn limit_log(&self, sizes: &GroupSizes, shard: &mut ShardPort<'_>) {
         let files_kept = self.files_kept(sizes, shard);
         let files_max = files_max(shard);
         let log = shard.io.storage.wal.stats();
@@ -110,13 +110,13 @@ impl Shrinking {
     }
 
     /// On each tick: asks the groups to release the log segments and the memory that the shard needs.
-    pub(super) fn tick<D: Disk>(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
+    pub(super) fn tick(&mut self, health: &HealthMonitor, shard: &mut ShardPort<'_>) {
         self.shrink_log(&health.sizes, shard);
         free_memory(health, shard);
     }
 
     /// Makes the groups take snapshots and compact their logs when the log is too long or the disk too full.
-    fn shrink_log<D: Disk>(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+    fn shrink_log(&mut self, sizes: &GroupSizes, shard: &mut ShardPort<'_>) {
         let log = shard.io.storage.wal.stats();
         let files_kept = self.files_kept(sizes, shard);
         let is_urgent = log.disk_full
@@ -175,7 +175,7 @@ impl Shrinking {
 
     /// Whether the data, now `bytes`, has shrunk enough that new snapshots are worth their cost. That takes less if a
     /// member lags: one that is short of space can catch up only from a smaller snapshot.
-    fn has_shrunk<D: Disk>(&mut self, bytes: u64, shard: &ShardPort<'_, D>) -> bool {
+    fn has_shrunk(&mut self, bytes: u64, shard: &ShardPort<'_>) -> bool {
         let segment_bytes = shard.io.storage.wal.config().segment_bytes;
         self.peak_bytes = self.peak_bytes.max(bytes);
         let gone_bytes = self.peak_bytes - bytes;
@@ -207,7 +207,7 @@ impl Shrinking {
 /// It stays short of `segments_max` as it stays short of its volume. Otherwise the logs of a cluster could all fill up
 /// with entries that only a write to another full log can commit. A small `segments_max` spares fewer files, because
 /// the log needs more than half of them: only then are snapshots forced.
-fn files_max<D: Disk>(shard: &ShardPort<'_, D>) -> u32 {
+fn files_max(shard: &ShardPort<'_>) -> u32 {
     let config = shard.io.storage.wal.config();
     let needed = (config.segments_max / 2).max(config.segments_ready) + 1;
     let below_setting = config.segments_max.saturating_sub(FILES_SHORT).max(needed).min(config.segments_max);
@@ -215,7 +215,7 @@ fn files_max<D: Disk>(shard: &ShardPort<'_, D>) -> u32 {
 }
 
 /// The *holders*: the groups that have uncommitted entries in the oldest segment, and so keep it from being freed.
-fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
+fn holders<'a>(shard: &'a ShardPort<'_>) -> Vec<&'a Group> {
     let holder = |(id, end)| shard.groups.get(GroupId(id)).filter(|group| group.core().commit_index() + 1 < end);
     shard.io.storage.wal.oldest_segment_groups().into_iter().filter_map(holder).collect()
 }
@@ -225,7 +225,7 @@ fn holders<'a, D: Disk>(shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
 /// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for
 /// space here. The groups of those entries get only the first borrowed file, because a lagging replica could also fill
 /// the last one, which the holders may need.
-fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D>) -> Vec<&'a Group> {
+fn led_by_full_peers<'a>(holders: &[&Group], shard: &'a ShardPort<'_>) -> Vec<&'a Group> {
     if holders.iter().all(|group| group.core().leader().is_none()) {
         return Vec::new();
     }
@@ -238,7 +238,7 @@ fn led_by_full_peers<'a, D: Disk>(holders: &[&Group], shard: &'a ShardPort<'_, D
 ///
 /// Such writes are a snapshot mark, a vote, the entries that a commit needs, the entries of a full peer that the log waits
 /// for, and uncommitted entries that move to the log's end.
-fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
+fn needs_space_to_shrink(shard: &ShardPort<'_>) -> bool {
     let storage = &shard.io.storage;
     let holders = holders(shard);
     // A commit needs a vote, the first entry of a new leader, or the entries that were refused.
@@ -254,7 +254,7 @@ fn needs_space_to_shrink<D: Disk>(shard: &ShardPort<'_, D>) -> bool {
 }
 
 /// Takes the snapshots that lower the replay peak, or free the index of the log.
-fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
+fn free_memory(health: &HealthMonitor, shard: &mut ShardPort<'_>) {
     let limits = *shard.io.capacity.limits();
     let shards = u64::from(shard.settings.shards);
     let excess_bytes = health.sizes.memory.replay_excess_bytes;
@@ -279,7 +279,7 @@ fn free_memory<D: Disk>(health: &HealthMonitor, shard: &mut ShardPort<'_, D>) {
 }
 
 /// Records whether older snapshots occupy the space that the next one needs.
-pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn note_crowding(sizes: &GroupSizes, shard: &mut ShardPort<'_>) {
     let bytes_max = shard.io.capacity.limits().disk.snapshot_bytes_max;
     let files = || {
         shard
@@ -294,12 +294,12 @@ pub(super) fn note_crowding<D: Disk>(sizes: &GroupSizes, shard: &mut ShardPort<'
 }
 
 /// The total state size of the groups that retain their log for lagging members.
-fn kept_bytes<D: Disk>(shard: &ShardPort<'_, D>) -> u64 {
+fn kept_bytes(shard: &ShardPort<'_>) -> u64 {
     shard.groups.iter().filter(|group| group.snapshots.keep_log()).map(|group| group.state.machine().bytes()).sum()
 }
 
 /// While memory is short, frees the indexes of collections, so that they never take the space of data.
-pub(super) fn drop_indexes<D: Disk>(shard: &ShardPort<'_, D>) {
+pub(super) fn drop_indexes(shard: &ShardPort<'_>) {
     /// The most indexes that a tick frees. That takes about a millisecond, and is more than a tick can build.
     const COUNT_MAX: usize = 8_192;
     let memory = &shard.io.capacity.limits().memory;

@@ -1,7 +1,6 @@
 //! Adds up the sizes of a shard's replicas, in memory and on the disk.
 
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use crate::capacity::memory::MemoryUse;
 use crate::capacity::rules;
@@ -77,7 +76,7 @@ fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
         promised_bytes: footprint.claimed_bytes - footprint.held_bytes.min(footprint.claimed_bytes) + proposed_bytes,
         replay_excess_bytes: replay_excess_bytes(group),
         is_reloading: group.state.machine().is_hollow()
-            || group.state.last_applied() < group.state.memory.before_start().held,
+            || group.state.last_applied() < group.state.memory.held_before(),
         new_bytes: group.state.memory.new_bytes(),
         is_freeing: group.snapshots.are_under_way()
             || group.state.machine().has_leftovers()
@@ -87,7 +86,7 @@ fn memory_of(group: &Group, reports: &PeerTable) -> MemoryUse {
 }
 
 impl GroupSizes {
-    pub(super) fn measure<D: Disk>(shard: &ShardPort<'_, D>) -> Self {
+    pub(super) fn measure(shard: &ShardPort<'_>) -> Self {
         let mut sizes = Self::default();
         sizes.memory.held_bytes = shard.io.background.leftovers.bytes();
         sizes.memory.is_freeing = !shard.io.background.leftovers.is_empty();

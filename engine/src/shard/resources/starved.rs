@@ -5,16 +5,14 @@
 //! |---|---|
 //! | follows, and the group's present state would fit | it asks the leader for a new snapshot, and skips the log before it |
 //! | follows, and the data does not fit | it stays behind. If its budget was lowered, the data that it held before may exceed the new budget |
-//! | follows a leader of protocol 7, which takes no such request | the log that it had at this start may exceed the budget |
 //! | leads, and another voter is better off | it hands the group over |
 //! | leads, and no other voter can take over | it may exceed the budget, so that keys can be read and deleted |
 //!
 //! Invariant: if the present states of all groups fit together, then at least one starved replica can replace its old
 //! state with the present one, or can go on without that. So all starved replicas eventually catch up.
 
-use ringraft_net::internal::{HealthReport, STANDING_SINCE, StateSize, StateSizes};
+use ringraft_net::wire::{HealthReport, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use super::health::HealthMonitor;
 use super::sizes::present_bytes;
@@ -43,11 +41,11 @@ const TOPIC: &str = "catching up";
 /// After a tick: counts how long each starved replica has waited, and sets its overdraft or hands its group over.
 /// `is_defragmenting` means that a pass has begun and its result is not known yet. `previous_budget_bytes` is the
 /// budget within which the node last held all its replicas.
-pub(super) fn tick<D: Disk>(
+pub(super) fn tick(
     health: &HealthMonitor,
     is_defragmenting: bool,
     previous_budget_bytes: u64,
-    shard: &mut ShardPort<'_, D>,
+    shard: &mut ShardPort<'_>,
 ) {
     let timeout_ticks = shard.settings.reports(TIMEOUT_REPORTS);
     let own = *shard.io.capacity.health();
@@ -63,7 +61,6 @@ pub(super) fn tick<D: Disk>(
         if group.state.memory.starved_ticks() < timeout_ticks {
             continue;
         }
-        let leader_protocol = group.core().leader().and_then(|node| shard.io.peers.protocol(node));
         let overdraft = if is_leader {
             let has_waited_long = group.state.memory.starved_leader_ticks() >= shard.settings.reports(HANDOVER_REPORTS);
             let is_alone = try_handover(group, has_waited_long, shard.io) == Handover::NoSuccessor;
@@ -74,10 +71,8 @@ pub(super) fn tick<D: Disk>(
             } else {
                 Overdraft::Denied
             }
-        } else if leader_protocol.is_some_and(|protocol| protocol < STANDING_SINCE) {
-            Overdraft::Until(group.state.memory.before_start().logged)
         } else if is_reloading {
-            Overdraft::Until(group.state.memory.before_start().held)
+            Overdraft::Until(group.state.memory.held_before())
         } else {
             Overdraft::Denied
         };
@@ -101,7 +96,7 @@ enum Handover {
 
 /// Looks for a voter that is better off, and hands the group to that voter if this leader still waits for memory.
 /// A leader that `has_waited_long` no longer tries.
-fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D>) -> Handover {
+fn try_handover(group: &mut Group, has_waited_long: bool, io: &mut Io) -> Handover {
     let reports = &io.peers.table;
     let core = group.core();
     let voters = core.membership().voters();
@@ -129,7 +124,7 @@ fn try_handover<D: Disk>(group: &mut Group, has_waited_long: bool, io: &mut Io<D
 }
 
 /// Warns the operator of a starved replica. `others` is the number of further starved replicas in the shard.
-fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
+fn warn(group: &Group, others: usize, io: &mut Io) {
     let GroupId(id) = group.id();
     let id = if others == 0 { id.to_string() } else { format!("{id} and {others} more") };
     if group.is_leader() || io.capacity.health().free_memory_bytes <= 0 {
@@ -149,7 +144,7 @@ fn warn<D: Disk>(group: &Group, others: usize, io: &mut Io<D>) {
 
 /// Whether a starved follower should ask for a new snapshot: its wait has timed out, and its group's present state
 /// would fit in place of its own.
-fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
+fn wants_snapshot(group: &Group, shard: &ShardPort<'_>) -> bool {
     let has_waited = group.state.memory.starved_ticks() >= shard.settings.reports(TIMEOUT_REPORTS);
     if !has_waited || !group.is_starved() || group.snapshots.incoming_bytes() > 0 {
         return false;
@@ -162,25 +157,25 @@ fn wants_snapshot<D: Disk>(group: &Group, shard: &ShardPort<'_, D>) -> bool {
 
 /// Once a second: sends the sizes of this shard's replicas to all peers, if they differ from `last_sent`, a repeat is
 /// due, or a replica wants a snapshot.
-pub(super) fn broadcast_sizes<D: Disk>(last_sent: &mut StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn broadcast_sizes(last_sent: &mut StateSizes, shard: &mut ShardPort<'_>) {
     let sizes = sizes(shard);
     let is_due = shard.ticks.is_multiple_of(shard.settings.reports(REPEAT_REPORTS));
     if sizes != *last_sent || is_due || sizes.0.iter().any(|size| size.wants_snapshot) {
         for node in shard.io.peers.nodes().collect::<Vec<_>>() {
-            shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
+            shard.io.peers.send_frame(node, |out| sizes.append_frame(out));
         }
     }
     *last_sent = sizes;
 }
 
 /// Sends the sizes of this shard's replicas to a peer that has just connected.
-pub(super) fn send_sizes<D: Disk>(node: NodeId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn send_sizes(node: NodeId, shard: &mut ShardPort<'_>) {
     let sizes = sizes(shard);
-    shard.io.peers.send_since(STANDING_SINCE, node, |out| sizes.append_frame(out));
+    shard.io.peers.send_frame(node, |out| sizes.append_frame(out));
 }
 
 /// The sizes and the condition of this shard's replicas, as its peers get them.
-fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
+fn sizes(shard: &ShardPort<'_>) -> StateSizes {
     let sizes = shard.groups.iter().map(|group| {
         let is_starved = group.is_starved() || group.state.memory.starved_ticks() > 0;
         StateSize {
@@ -196,7 +191,7 @@ fn sizes<D: Disk>(shard: &ShardPort<'_, D>) -> StateSizes {
 }
 
 /// Records the sizes of a peer's replicas, and passes its requests for snapshots to the leaders here.
-pub(super) fn on_sizes<D: Disk>(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_, D>) {
+pub(super) fn on_sizes(from: NodeId, sizes: StateSizes, shard: &mut ShardPort<'_>) {
     for size in sizes.0.iter().filter(|size| size.wants_snapshot) {
         if let Some(group) = shard.groups.get_mut(GroupId(size.group)).filter(|group| group.is_leader()) {
             group.snapshots.on_wish(from, group.state.last_applied());

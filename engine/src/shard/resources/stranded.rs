@@ -11,9 +11,8 @@
 //! Invariant: the message never moves a leader that the replica reaches. So a replica that stays full for another reason
 //! does not pass the group from node to node.
 
-use ringraft_net::internal::{STRANDED_SINCE, Stranded};
+use ringraft_net::wire::Stranded;
 use ringraft_raft::{GroupId, NodeId};
-use ringraft_wal::Disk;
 
 use crate::group::leadership::LeaderChange;
 use crate::shard::port::ShardPort;
@@ -21,7 +20,7 @@ use crate::shard::rules;
 
 /// Asks the peers for a leader of `group`, unless its replica here reaches one. The caller has found that the replica's
 /// entries are in the way.
-pub(super) fn ask_for_leader<D: Disk>(group: GroupId, shard: &mut ShardPort<'_, D>) {
+pub(super) fn ask_for_leader(group: GroupId, shard: &mut ShardPort<'_>) {
     let peers = &mut shard.io.peers;
     let is_reached = |node: &NodeId| peers.is_connected(*node) && peers.table.health(*node).is_some();
     let reached_peers: Vec<NodeId> = peers.nodes().filter(is_reached).collect();
@@ -32,13 +31,13 @@ pub(super) fn ask_for_leader<D: Disk>(group: GroupId, shard: &mut ShardPort<'_, 
     }
     let stranded = Stranded { group: group.0, reached };
     for node in reached_peers {
-        peers.send_since(STRANDED_SINCE, node, |out| stranded.append_frame(out));
+        peers.send_frame(node, |out| stranded.append_frame(out));
     }
 }
 
 /// Handles the message of a stranded replica. A follower with space to lead passes it on to a leader that the replica does
 /// not reach, and that leader hands over to the follower.
-pub(in crate::shard) fn on_stranded<D: Disk>(from: NodeId, stranded: &Stranded, shard: &mut ShardPort<'_, D>) {
+pub(in crate::shard) fn on_stranded(from: NodeId, stranded: &Stranded, shard: &mut ShardPort<'_>) {
     let group = GroupId(stranded.group);
     let leader = shard.groups.get(group).and_then(|replica| replica.core().leader());
     let Some(leader) = leader.filter(|leader| !stranded.reached.contains(&leader.0)) else { return };
@@ -55,6 +54,6 @@ pub(in crate::shard) fn on_stranded<D: Disk>(from: NodeId, stranded: &Stranded, 
         }
     } else if stranded.reached.contains(&shard.settings.node.0) && replica.has_space_to_take_over(shard.io) {
         replica.expect_rescue(from);
-        shard.io.peers.send_since(STRANDED_SINCE, leader, |out| stranded.append_frame(out));
+        shard.io.peers.send_frame(leader, |out| stranded.append_frame(out));
     }
 }

@@ -3,6 +3,8 @@
 //! Work is counted in bytes of values. What a request is charged decides its result, so it is part of the log's format, and
 //! depends only on the values: never on which indexes a replica has at the moment.
 
+mod old_formats;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
@@ -17,16 +19,13 @@ const INDEX_SPEED: usize = 256;
 const FILTER_SPEED: usize = 4;
 /// What it costs to compare one member with a name, in bytes.
 const COMPARISON_BYTES: usize = 2;
-/// Under [`CommandRules::Protocol9`], the bytes of collections that a request may read and write.
-const PROTOCOL_9_COLLECTION_BYTES_MAX: usize = 16 << 20;
 
 /// How a log treats the limits of commands. `group/command_rules.rs` says when it changes from one to the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CommandRules {
     /// A limit refuses the whole request.
     Whole,
-    /// The rules of nodes up to peer protocol 9. A limit refuses one command, and the request goes on. Strings,
-    /// collections and entries have separate budgets, and every command is charged its whole collection.
+    /// Old format: the rules of the logs up to peer protocol 9 (`budget/old_formats.rs`).
     Protocol9,
 }
 
@@ -75,16 +74,12 @@ pub(in super::super) struct Budget {
 
 impl Budget {
     pub(in super::super) fn whole() -> Self {
-        Self { rules: CommandRules::Whole, ..Self::protocol_9(usize::MAX) }
-    }
-
-    pub(in super::super) fn protocol_9(set_bytes_max: usize) -> Self {
         Self {
-            rules: CommandRules::Protocol9,
+            rules: CommandRules::Whole,
             spent_bytes: Cell::new(0),
             compared: Cell::new(0),
             used_keys: RefCell::default(),
-            set_bytes_left: Cell::new(set_bytes_max),
+            set_bytes_left: Cell::new(usize::MAX),
         }
     }
 
@@ -113,27 +108,6 @@ impl Budget {
             return Err(Failed::limit(format!(
                 "ERR not done: the request handles more than {mib} MiB of values: split it"
             )));
-        }
-        Ok(())
-    }
-
-    fn charge_as_protocol_9(&self, steps: &[(Work<'_>, usize)]) -> Result<(), Failed> {
-        let bytes: usize = steps.iter().map(|(_, bytes)| bytes).sum();
-        match steps {
-            [] | [(Work::Filter, _), ..] => {}
-            [(Work::Set | Work::Expire(_), _), ..] => {
-                let text = "ERR not done: the commands before it in this request have written too many bytes";
-                let left = self.set_bytes_left.get().checked_sub(bytes).ok_or_else(|| Failed::limit(text))?;
-                self.set_bytes_left.set(left);
-            }
-            _ => {
-                self.spent_bytes.update(|spent| spent + bytes);
-                if self.spent_bytes.get() > PROTOCOL_9_COLLECTION_BYTES_MAX {
-                    return Err(Failed::limit(
-                        "ERR not done: this request reads too many bytes of hashes, lists and sets",
-                    ));
-                }
-            }
         }
         Ok(())
     }

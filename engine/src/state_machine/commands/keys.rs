@@ -112,7 +112,7 @@ pub(super) fn clear(
     if words.len() > 2 || !words.from(1).all(is_known) {
         return Err(Failed::syntax());
     }
-    // Keep `RULES_KEY` only under the new rules, because a node of protocol 9 clears it like any other key.
+    // Old format: under the rules of protocol 9, `RULES_KEY` is cleared like any other key.
     let rules = keys.store.take(RULES_KEY).filter(|_| keys.budget.rules == CommandRules::Whole);
     if keeps_answers {
         keys.store.clear_except(super::once::KEY_PREFIX);

@@ -19,7 +19,6 @@ mod once;
 mod pattern;
 mod strings;
 
-use ringraft_net::internal::CustomVerb;
 use ringraft_net::redis::commands::{self, Command, Verb};
 use ringraft_net::redis::{Arguments, Read, Version, Words, reply};
 
@@ -116,11 +115,6 @@ fn read_words(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out:
 
 fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let key = words.get(1).unwrap_or_default();
-    if let Some(verb) = command.custom {
-        return match verb {
-            CustomVerb::FlushKeys => Err(Failed::new("ERR this command is a write")),
-        };
-    }
     match command.verb {
         Verb::Get => bulk_or_null(view.text(key)?, view, out),
         Verb::MGet => {
@@ -152,11 +146,6 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
 
 fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
-    if let Some(verb) = command.custom {
-        return match verb {
-            CustomVerb::FlushKeys => keys::clear(keys, true, words, out),
-        };
-    }
     match command.verb {
         Verb::Set => strings::set(keys, words, out),
         Verb::SetEx | Verb::PSetEx => strings::set_expiring(keys, command, words, out),
@@ -183,6 +172,7 @@ fn write_words(keys: &mut Keyspace<'_>, command: &Command, words: &Words<'_>, ou
         Verb::Persist => expiry::persist(keys, key, out),
         Verb::Rename | Verb::RenameNx | Verb::Copy => strings::copy(keys, command.verb, words, out),
         Verb::FlushAll => keys::clear(keys, false, words, out),
+        Verb::FlushKeys => keys::clear(keys, true, words, out),
         verb => {
             if command.blocks() {
                 commands::wait_s(command, words).map_err(Failed::new)?;

@@ -11,7 +11,6 @@ thread_local! {
 }
 
 /// The keys that this thread has sorted, copied, moved or freed in bulk. Only checkers read it.
-#[doc(hidden)]
 #[must_use]
 pub fn keys_walked() -> u64 {
     WALKED.get()

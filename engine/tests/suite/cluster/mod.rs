@@ -9,9 +9,9 @@ use std::sync::Arc;
 use ringraft_engine::ports::io::Now;
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::ports::views::MembershipView;
-use ringraft_engine::shard::status::GroupStatus;
 use ringraft_engine::shard::{ShardSettings, Target, WatchSettings};
 use ringraft_engine::topology::Topology;
+use ringraft_net::status_report::ReplicaReport;
 use ringraft_net::wire::{
     self, AdminRequest, Operation, OperationResult, Outcome, PROTOCOL_VERSION, Request, WatchRequest,
 };
@@ -320,7 +320,7 @@ impl Cluster {
         panic!("group {group} does not come to {:?}: {all:#?}", self.targets[&group]);
     }
 
-    pub(crate) fn status(&self, node: u64, group: u32) -> GroupStatus {
+    pub(crate) fn status(&self, node: u64, group: u32) -> ReplicaReport {
         let found =
             self.nodes[node as usize - 1].shard.status().groups.into_iter().find(|status| status.group == group);
         found.unwrap_or_else(|| panic!("node {node} has a replica of group {group}"))
@@ -421,7 +421,7 @@ impl Cluster {
 
     /// What a node would find if its power failed now.
     pub(crate) fn disk_now(&mut self, node: u64) -> MemDisk {
-        self.nodes[node as usize - 1].shard.disk().crash(&mut |_, _| Survival::Lost)
+        self.nodes[node as usize - 1].shard.disk::<MemDisk>().crash(&mut |_, _| Survival::Lost)
     }
 
     pub(crate) fn restart_with(&mut self, node: u64, disk: MemDisk) {

@@ -108,7 +108,8 @@ impl Node {
     fn crash(&mut self) {
         if let Some(process) = &mut self.process {
             let shards = process.shards.iter_mut();
-            self.disks = shards.map(|machine| machine.shard.disk().crash(&mut |_, _| Survival::Lost)).collect();
+            self.disks =
+                shards.map(|machine| machine.shard.disk::<MemDisk>().crash(&mut |_, _| Survival::Lost)).collect();
             self.process = None;
         }
     }
@@ -117,7 +118,7 @@ impl Node {
         Some(self.process.as_ref()?.shards[0].shard.topology())
     }
 
-    pub(crate) fn shard(&mut self, number: usize) -> &mut Shard<MemDisk> {
+    pub(crate) fn shard(&mut self, number: usize) -> &mut Shard {
         &mut self.process.as_mut().expect("it runs").shards[number].shard
     }
 
@@ -176,7 +177,7 @@ impl TestCluster {
         node.start();
         let disk = MemDisk::new(&config, 3);
         let recovered = disk.recover(&config).expect("an empty log");
-        let mut shard = Shard::repairing(settings(node, 0), config, recovered, disk);
+        let mut shard = Shard::repairing(settings(node, 0), config, recovered, Box::new(disk));
         let client = shard.clients().open().expect("space");
         node.process.as_mut().expect("it runs").shards[0] = TestShard { shard, client, flushing: true };
     }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_engine::internal::Tuning;
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::{AdminReply, AdminRequest};
+use ringraft_engine::ports::settings::LiveSettings;
+use ringraft_net::wire::{AdminCommand, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 
 use super::cluster::{GROUPS, SHARDS, TestCluster};
@@ -75,7 +74,10 @@ fn shards_gather_after_joins_and_removals() {
 fn a_running_cluster_spreads_its_leaders_and_gathers_them_again() {
     let mut cluster = cluster(3);
     let tune = |cluster: &mut TestCluster, spreads_leaders| {
-        (1..=3).for_each(|node| cluster.node(node).shard(0).tune(Tuning { spreads_leaders, ..Tuning::default() }));
+        for node in 1..=3 {
+            let shard = cluster.node(node).shard(0);
+            shard.set_live(LiveSettings { spreads_leaders, ..shard.live() });
+        }
     };
     tune(&mut cluster, true);
     cluster.tick(200);
@@ -98,7 +100,10 @@ fn the_choice_of_an_operator_holds_and_the_other_groups_come_to_rest() {
     for (spreads_leaders, to) in [false, true].into_iter().flat_map(|spreads| (0..=3).map(move |to| (spreads, to))) {
         let mut cluster = cluster(3);
         let chosen = [2, 3, 5, 0].map(|group| (group, transfer(&mut cluster, group, to)));
-        (1..=3).for_each(|node| cluster.node(node).shard(0).tune(Tuning { spreads_leaders, ..Tuning::default() }));
+        for node in 1..=3 {
+            let shard = cluster.node(node).shard(0);
+            shard.set_live(LiveSettings { spreads_leaders, ..shard.live() });
+        }
         cluster.tick(300);
         let all = |cluster: &TestCluster| (0..GROUPS).map(|group| cluster.find_leader(group)).collect::<Vec<_>>();
         let settled = all(&cluster);

@@ -6,11 +6,10 @@ mod cluster;
 mod disk_queue;
 mod leaders;
 
-use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
+use ringraft_engine::ports::settings::{LiveSettings, SnapshotSettings};
 use ringraft_engine::shard::board::Reloaded;
 use ringraft_engine::topology::{NodeState, Placement, Topology};
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, Request};
+use ringraft_net::wire::{AdminCommand, AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, Request};
 use ringraft_raft::{GroupId, NodeId};
 
 use self::cluster::{GROUPS, SHARDS, TestCluster, add, addresses};
@@ -480,12 +479,11 @@ fn new_settings_reach_every_shard_and_who_asked_learns_of_it() {
         connections_max: 2,
         reply_bytes_max: 1 << 20,
         commit_delay_max_us: 0,
-        large_round: LargeRound::default(),
-        runs_scripts: true,
         disk_stall_ticks: 50,
         digest_ticks: 5,
         catch_up_bytes: 8 << 10,
         snapshots: SnapshotSettings { log_entries: 3, ..SnapshotSettings::default() },
+        ..LiveSettings::default()
     };
     let (changed, restart) = (vec![(String::from("connections_max"), String::from("2"))], vec![String::from("groups")]);
     cluster.configuration = (Some(live), Ok(Reloaded { changed: changed.clone(), restart: restart.clone() }));

@@ -1,8 +1,7 @@
 //! Load makes clients wait in order of arrival, and leaves no hole in a pipeline.
 
 use proptest::prelude::*;
-use ringraft_net::internal::HealthReport;
-use ringraft_net::wire::{AdminRequest, Outcome};
+use ringraft_net::wire::{AdminRequest, HealthReport, Outcome};
 
 use super::{Model, clients_of_leader, counted, key, line};
 use crate::cluster::{Cluster, GROUPS, group_of, put};

@@ -1,7 +1,7 @@
 //! The commands with which the client library queues for a lock never make two waiters wait for each other.
 
 use ringraft_net::wire::{Operation, OperationResult, Outcome, Position, Request};
-use ringraft_sim::internal::{Holder, Waiter, WaiterStep};
+use ringraft_sim::kit::{Holder, Waiter, WaiterStep};
 
 use crate::cluster::{Cluster, group_of};
 

@@ -1,7 +1,4 @@
-//! A limit refuses a transaction or a script whole, as soon as all nodes are known to do so.
-
-use ringraft_net::wire::PROTOCOL_VERSION;
-use ringraft_raft::NodeId;
+//! A limit refuses a transaction or a script whole.
 
 use super::{Client, key};
 use crate::cluster::Cluster;
@@ -21,62 +18,15 @@ fn is_refused_whole(cluster: &mut Cluster) -> bool {
 }
 
 #[test]
-fn the_rules_follow_the_oldest_node() {
-    let mut cluster = Cluster::new(3);
-    let leader = cluster.leader(0);
-    for protocol in [9, PROTOCOL_VERSION, 9, PROTOCOL_VERSION] {
-        cluster.nodes[leader as usize - 1].shard.peer_connected(NodeId(leader % 3 + 1), protocol);
-        assert_eq!(is_refused_whole(&mut cluster), protocol > 9);
-        cluster.tick(4);
-        assert!((1..=3).all(|node| cluster.status(node, 0).state_hash == cluster.status(leader, 0).state_hash));
-    }
-}
-
-#[test]
-fn the_rules_outlast_a_restart_while_a_node_is_down() {
-    for protocol in [9, PROTOCOL_VERSION] {
-        let mut cluster = Cluster::new(3);
-        assert!(is_refused_whole(&mut cluster));
-        cluster.tick(50);
-        let leader = cluster.leader(0);
-        cluster.nodes[leader as usize - 1].shard.peer_connected(NodeId(leader % 3 + 1), protocol);
-        cluster.tick(4);
-        (1..=3).for_each(|node| cluster.crash(node));
-        (1..=2).for_each(|node| cluster.restart(node));
-        assert_eq!(is_refused_whole(&mut cluster), protocol > 9);
-    }
-}
-
-/// No group has had a command, and the nodes that remain restart one after the other. So none of their processes has
-/// seen node 3.
-#[test]
-fn the_first_command_goes_by_what_the_cluster_knows_of_a_node_that_is_down() {
-    for protocol in [9, PROTOCOL_VERSION] {
-        let mut cluster = Cluster::new(5);
-        cluster.tick(50);
-        for node in [0, 1, 3, 4] {
-            cluster.nodes[node].shard.peer_connected(NodeId(3), protocol);
-        }
-        cluster.crash(3);
-        for node in [1, 2, 4, 5] {
-            cluster.crash(node);
-            cluster.restart(node);
-            cluster.tick(50);
-        }
-        assert_eq!(is_refused_whole(&mut cluster), protocol > 9);
-    }
-}
-
-#[test]
-fn a_leader_learns_of_a_downgraded_node_that_it_does_not_reach() {
+fn every_leader_begins_the_rules_also_while_a_node_is_down() {
     let mut cluster = Cluster::new(3);
     assert!(is_refused_whole(&mut cluster));
-    let leader = cluster.leader(0);
-    let (downgraded, witness) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    cluster.crash(downgraded);
-    cluster.nodes[witness as usize - 1].shard.peer_connected(NodeId(downgraded), 9);
-    cluster.tick(50);
-    assert!(!is_refused_whole(&mut cluster));
+    cluster.tick(4);
+    assert!((2..=3).all(|node| cluster.status(node, 0).state_hash == cluster.status(1, 0).state_hash));
+
+    (1..=3).for_each(|node| cluster.crash(node));
+    (1..=2).for_each(|node| cluster.restart(node));
+    assert!(is_refused_whole(&mut cluster));
 }
 
 #[test]

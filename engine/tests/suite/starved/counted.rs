@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use ringraft_engine::ports::io::Now;
 use ringraft_engine::server::{Greeting, Local, READ_BYTES_MIN, ShardServer};
 use ringraft_net::buffer::ReceiveBuffer;
-use ringraft_net::internal::{StateSize, StateSizes};
+use ringraft_net::wire::{StateSize, StateSizes};
 use ringraft_sim::kit::TestShard;
 use ringraft_wal::mem::MemDisk;
 

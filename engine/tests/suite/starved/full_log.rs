@@ -117,7 +117,11 @@ fn with_a_full_log(ballast_bytes: usize) -> (Cluster, u32) {
 fn a_full_log_passes_its_limit_once_its_oldest_entries_can_be_committed() {
     let (mut cluster, stuck) = with_a_full_log(UNMOVABLE_BYTES);
     run_on_small_volume(&mut cluster, 100);
-    assert_eq!(cluster.nodes[0].shard.disk().files().len(), FILES as usize, "the other group would fill a new file");
+    assert_eq!(
+        cluster.nodes[0].shard.disk::<MemDisk>().files().len(),
+        FILES as usize,
+        "the other group would fill a new file"
+    );
     cluster.cut.clear();
     run_on_small_volume(&mut cluster, 200);
     let leader = cluster.leader(stuck);
@@ -193,17 +197,17 @@ fn the_file_that_a_log_has_borrowed_is_kept_for_its_oldest_entries() {
 
     // The entry is read slowly for its move, while the other group writes several times as much as the log holds.
     cluster.nodes[0].flushing = false;
-    let is_no_read = |operation: &DiskOperation<_>| !matches!(operation, DiskOperation::Read { .. });
+    let is_no_read = |operation: &DiskOperation| !matches!(operation, DiskOperation::Read { .. });
     for _ in 0..600 {
         assert!(matches!(cluster.ask(3, &put(&busy_key, &"x".repeat(3_000))), Some(Outcome::Done(_))));
         run_on_small_volume(&mut cluster, 1);
         let shard = &mut cluster.nodes[0].shard;
-        while let Some(position) = shard.disk().pending().iter().position(is_no_read) {
-            let completion = shard.disk().finish(position);
+        while let Some(position) = shard.disk::<MemDisk>().pending().iter().position(is_no_read) {
+            let completion = shard.disk::<MemDisk>().finish(position);
             shard.disk_done(completion);
         }
     }
-    assert_eq!(cluster.nodes[0].shard.disk().files().len(), FILES as usize + 1);
+    assert_eq!(cluster.nodes[0].shard.disk::<MemDisk>().files().len(), FILES as usize + 1);
     assert!(cluster.nodes[0].shard.status().wal.full, "it takes no entries of the other group, and says so");
 
     cluster.nodes[0].flushing = true;
@@ -232,7 +236,7 @@ fn behind_a_compacted_leader() -> Cluster {
     assert!(refuses_votes);
 
     // The others drop their logs, so they can only send a snapshot.
-    cluster.tick(SnapshotSettings::default().patience_ticks);
+    cluster.tick(SnapshotSettings::default().timeout_ticks);
     let leader = cluster.leader(0);
     for _ in 0..3 {
         assert!(matches!(cluster.ask(leader, &put(&stuck_key, "new")), Some(Outcome::Done(_))));
@@ -329,7 +333,7 @@ fn with_a_leader_that_misses_two() -> (Cluster, [u64; 3]) {
 #[test]
 fn a_leader_whose_majority_includes_a_full_disk_makes_way_for_one_that_reaches_more_voters() {
     let (mut cluster, [old, sound, full]) = with_a_leader_that_misses_two();
-    cluster.nodes[full as usize - 1].shard.disk().files_max = Some(3);
+    cluster.nodes[full as usize - 1].shard.disk::<MemDisk>().files_max = Some(3);
     let large = put("a", &"x".repeat(50_000));
     assert!((0..1_000).any(|_| cluster.ask(old, &large).is_none()), "24 MiB are full some time");
     // Its snapshots would free the log.

@@ -79,7 +79,7 @@ fn assert_gets_free(cluster: &mut Cluster) {
     assert_eq!(state(cluster, 1), state(cluster, leader));
     assert!(matches!(cluster.ask(1, &put(&keys::<3>()[1], "fits")), Some(Outcome::Done(_))));
 
-    let disk = cluster.nodes[0].shard.disk().crash(&mut |_, _| Survival::Lost);
+    let disk = cluster.nodes[0].shard.disk::<MemDisk>().crash(&mut |_, _| Survival::Lost);
     *cluster.nodes[0] = start_node_1(cluster.nodes.len() as u64, disk);
     cluster.link_all();
     run_on_small_volume(cluster, 100);

@@ -3,7 +3,7 @@
 //! Node 1 has the small log, and is the only voter of group 1. Node 2 leads group 0.
 
 use ringraft_engine::snapshot::ChunkBytes;
-use ringraft_net::internal::Stranded;
+use ringraft_net::wire::Stranded;
 
 use super::full_log::{
     FILES, PARTITION, SEGMENT_BYTES, UNMOVABLE_BYTES, fill_log, hand_over, keys, run_on_small_volume,
@@ -56,7 +56,7 @@ fn outrun_node_1(cluster: &mut Cluster) {
         assert!(matches!(cluster.ask(2, &request), Some(Outcome::Done(_))));
         run_with(cluster, 1, |_, _| {});
     }
-    cluster.tick(SnapshotSettings::default().patience_ticks);
+    cluster.tick(SnapshotSettings::default().timeout_ticks);
     for _ in 0..3 {
         assert!(matches!(cluster.ask(2, &put(&stuck_key, "new")), Some(Outcome::Done(_))));
         cluster.tick(5);

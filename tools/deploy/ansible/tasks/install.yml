@@ -34,11 +34,6 @@
       register: ringraft_installed
       changed_when: ringraft_installed.stdout != ''
 
-- name: Ask what the program can wait for
-  ansible.builtin.command: ringraft wait --help
-  register: ringraft_wait_help
-  changed_when: false
-
 - name: Keep needrestart from restarting nodes all at once
   ansible.builtin.copy:
     dest: /etc/needrestart/conf.d/

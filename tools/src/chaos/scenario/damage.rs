@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use ringraft_engine::exit;
-use ringraft_net::internal::ShardReport;
+use ringraft_net::status_report::ShardReport;
 
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const WRITES: u64 = 100;
 const KEYS: u64 = 400;
@@ -37,9 +37,10 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
     for _ in 0..2 {
         stage.start(damaged)?;
         let waits = format!("waits for node {away}.");
-        let says_so =
-            |stage: &mut ChaosStage<'_>| stage.ask(&[damaged]).warnings().iter().any(|(_, text)| text.contains(&waits));
-        stage.wait("the repair to name the node that is down", PATIENCE, |stage| Ok(says_so(stage).then_some(())))?;
+        let says_so = |stage: &mut ChaosStage<'_>| {
+            stage.ask(&[damaged]).node_warnings().iter().any(|(_, text)| text.contains(&waits))
+        };
+        stage.wait("the repair to name the node that is down", TIMEOUT, |stage| Ok(says_so(stage).then_some(())))?;
         stage.kill(damaged)?;
         ensure!(dir(stage, damaged, "shard-0/REPAIRING").exists(), "shard-0/REPAIRING is missing after the kill");
     }
@@ -54,10 +55,9 @@ pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
 pub(super) fn by_itself(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.console()?.write(0, KEYS, VALUE_BYTES)?;
     let node = stage.leader()?;
-    let has_snapshot = |stage: &mut ChaosStage<'_>| {
-        stage.ask(&[node]).replicas(0).any(|(_, replica)| replica.report().snapshot_index != 0)
-    };
-    stage.wait("a snapshot", PATIENCE, |stage| Ok(has_snapshot(stage).then_some(())))?;
+    let has_snapshot =
+        |stage: &mut ChaosStage<'_>| stage.ask(&[node]).replicas(0).any(|(_, replica)| replica.snapshot_index != 0);
+    stage.wait("a snapshot", TIMEOUT, |stage| Ok(has_snapshot(stage).then_some(())))?;
     damage(stage, node, "segment")?;
     damage(stage, node, "snapshot")?;
     wait_for(stage, node, Healing::NewFile)?;
@@ -114,7 +114,7 @@ enum Healing {
 /// Waits until shard 0 has repaired itself, or has found a damage and then read its files back without a finding.
 fn wait_for(stage: &mut ChaosStage<'_>, node: u64, healing: Healing) -> Result<()> {
     let mut healed_at = None;
-    stage.wait(&format!("node {node} to heal"), 2 * PATIENCE, |stage| {
+    stage.wait(&format!("node {node} to heal"), 2 * TIMEOUT, |stage| {
         let Some(report) = stage.reports(node).into_iter().find(|report| report.shard == 0) else { return Ok(None) };
         let ShardReport { counters, damaged_files, .. } = report;
         let count = if healing == Healing::Repair { counters.repairs } else { counters.damages_found };

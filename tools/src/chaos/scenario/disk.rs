@@ -9,7 +9,7 @@ use rand::{Rng, SeedableRng};
 use ringraft_engine::exit;
 
 use crate::chaos::disk::{Loss, Lost, Settings};
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const WRITES: u64 = 100;
 const VERY_SLOW: Duration = Duration::from_millis(100);
@@ -36,7 +36,7 @@ pub(super) fn crawling_leader(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.fault(slow, Settings { delay: VERY_SLOW, ..Settings::default() })?;
     let next = stage.wait_for_leader_among(&stage.others(&[slow]))?;
     ensure!(
-        stage.ask(&[slow]).warnings().iter().any(|(_, text)| text.contains("a flush takes")),
+        stage.ask(&[slow]).node_warnings().iter().any(|(_, text)| text.contains("a flush takes")),
         "it does not say why"
     );
     stage.note(format!("node {slow} has a disk slower by {VERY_SLOW:?}, and has handed over to node {next}"));
@@ -258,7 +258,7 @@ pub(super) fn slow_recovery(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.fault(follower, Settings { delay: SLOWER, ..Settings::default() })?;
     stage.start_as_it_is(follower)?;
     let (before, start) = (stage.load()?.acknowledged(), stage.load()?.now());
-    stage.wait("the follower to catch up", PATIENCE, |stage| {
+    stage.wait("the follower to catch up", TIMEOUT, |stage| {
         let status = stage.ask(&stage.ids());
         let committed = status.replicas(0).map(|(_, replica)| replica.commit_index).max().unwrap_or(0);
         let applied =

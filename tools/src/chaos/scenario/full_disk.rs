@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const WRITES: u64 = 100;
 /// The free space that remains on a filled disk: too little for one more log file.
@@ -40,7 +40,7 @@ pub(super) fn follower(stage: &mut ChaosStage<'_>) -> Result<()> {
     let during = stage.leader_and_term()?;
     ensure!(during == (leader, term), "a full follower changed (leader, term) from ({leader}, {term}) to {during:?}");
     stage.image(follower)?.empty()?;
-    stage.wait("the follower to catch up", PATIENCE, |stage| {
+    stage.wait("the follower to catch up", TIMEOUT, |stage| {
         let full = is_full(stage, follower);
         Ok((!full).then_some(()))
     })?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const KEYS: u64 = 100;
 /// How long a graceful stop may take. This is less than the node's own timeout for one.
@@ -28,7 +28,7 @@ pub(super) fn leader_kill_catchup(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.start(old)?;
     stage.serve()?;
     let applied = stage.ask(&others).replicas(0).map(|(_, replica)| replica.last_applied).max().unwrap_or(0);
-    stage.wait("the old leader to catch up", PATIENCE, |stage| {
+    stage.wait("the old leader to catch up", TIMEOUT, |stage| {
         let caught_up = stage.ask(&[old]).replicas(0).any(|(_, replica)| replica.last_applied >= applied);
         Ok(caught_up.then_some(()))
     })?;

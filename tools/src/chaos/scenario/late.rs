@@ -12,7 +12,7 @@ use ringraft_engine::exit;
 use rustix::process::Signal;
 
 use crate::chaos::disk::Settings;
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const WRITES: u64 = 100;
 /// How long writes are held back before the node is killed.
@@ -63,7 +63,7 @@ fn start_is_refused(stage: &mut ChaosStage<'_>, node: u64) -> Result<()> {
     let mut command = stage.cluster.command();
     command.args(stage.cluster.arguments(node)).stdin(Stdio::piped()).stderr(Stdio::null());
     let mut next = command.spawn()?; // if it does run, it ends with that pipe
-    let ended = stage.wait("the next process to be refused", PATIENCE, |_| Ok(next.try_wait()?))?;
+    let ended = stage.wait("the next process to be refused", TIMEOUT, |_| Ok(next.try_wait()?))?;
     ensure!(ended.code() == Some(exit::LOCKED), "the next process of node {node} ended with {ended}");
     stage.progress(WRITES)?;
     stage.disk(node)?.land();

@@ -19,7 +19,7 @@ use ringraft_net::wire::items::version_at;
 
 use crate::chaos::clocks;
 use crate::chaos::network::NetworkMember;
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const LOCK: &[u8] = b"{fenced}lock";
 const WRITTEN: &[u8] = b"{fenced}tokens";
@@ -147,7 +147,7 @@ async fn write(client: &Client, token: u64, seen: &mut Holdings) -> Result<()> {
 }
 
 fn written_tokens(endpoints: &[String]) -> Result<Vec<u64>> {
-    let client = BlockingClient::connect(endpoints, Options { request_timeout: PATIENCE, ..Options::default() })?;
+    let client = BlockingClient::connect(endpoints, Options { request_timeout: TIMEOUT, ..Options::default() })?;
     let Value::List(list) = client.command(&[b"LRANGE", WRITTEN, b"0", b"-1"])?.value else {
         bail!("there is no list of tokens")
     };

@@ -5,10 +5,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 
 use crate::chaos::network::NetworkMember;
-use crate::chaos::stage::{ChaosStage, ELECTION_PATIENCE};
-use crate::status::{GroupStatus, ShardStatus};
+use crate::chaos::stage::{ChaosStage, ELECTION_TIMEOUT};
 
 const WRITES: u64 = 100;
 /// Several times the longest election timeout.
@@ -42,7 +42,7 @@ pub(super) fn majority(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.note(format!("nodes {old} (the leader) and {follower} are cut off from {many:?}; clients reach all"));
     let took = stage.fail_over(mark, &many)?;
     stage.note(format!("first write acknowledged after {took:.2?}"));
-    stage.wait("the old leader to step down", ELECTION_PATIENCE, |stage| {
+    stage.wait("the old leader to step down", ELECTION_TIMEOUT, |stage| {
         let stepped_down = stage.ask(&[old]).replicas(0).any(|(_, replica)| replica.role != "leader");
         Ok(stepped_down.then_some(()))
     })?;
@@ -136,8 +136,8 @@ pub(super) fn zones(stage: &mut ChaosStage<'_>) -> Result<()> {
     let (ids, groups) = (stage.ids(), stage.cluster.file().groups);
     stage.wait("the groups to move into the zones", MOVES, |stage| {
         let status = stage.ask(&ids);
-        let is_safe = |shard: &ShardStatus| shard.report().zone.is_some() && shard.report().stopped_by_zones.is_empty();
-        let is_settled = |replica: &GroupStatus| replica.role != "leader" || replica.report().change == "settled";
+        let is_safe = |shard: &ShardReport| shard.zone.is_some() && shard.stopped_by_zones.is_empty();
+        let is_settled = |replica: &ReplicaReport| replica.role != "leader" || replica.change == "settled";
         let has_moved = status.shards.iter().all(|shard| is_safe(shard) && shard.groups.iter().all(is_settled));
         Ok((has_moved && status.groups_without_leader(groups).is_empty()).then_some(()))
     })?;
@@ -147,7 +147,7 @@ pub(super) fn zones(stage: &mut ChaosStage<'_>) -> Result<()> {
         stage.split(zone, &others)?;
         stage.sleep(STEP_DOWN)?;
         // After that wait, any remaining leader has heard from a majority since the cut.
-        stage.wait("a leader of every group", ELECTION_PATIENCE, |stage| {
+        stage.wait("a leader of every group", ELECTION_TIMEOUT, |stage| {
             Ok(stage.ask(&others).groups_without_leader(groups).is_empty().then_some(()))
         })?;
         stage.progress(WRITES)?;

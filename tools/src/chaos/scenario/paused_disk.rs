@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use ringraft_net::internal::ReplicaReport;
+use ringraft_net::status_report::ReplicaReport;
 
 use super::disk::loss_of;
 use crate::chaos::disk::{Loss, Settings};

@@ -1,15 +1,16 @@
 //! Scenarios in which the clients write more than the memory or the disks of all nodes hold.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use ringraft_net::internal::RoomReport;
+use ringraft_net::status_report::RoomReport;
 use ringraft_net::wire::{DISK_FULL, OUT_OF_MEMORY};
 
 use crate::chaos::protocols::{KeyAction, KeyAnswer, Protocol, ProtocolClient};
-use crate::chaos::stage::{ChaosStage, PATIENCE};
+use crate::chaos::stage::{ChaosStage, TIMEOUT};
 
 const VALUE_BYTES: usize = 64 << 10;
 /// The load that fills the disks. It needs more clients and larger values than the load that fills the memory, because
@@ -62,7 +63,7 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: fn(RoomReport) -> Opti
             (space_bytes / 2..space_bytes * 2).contains(&bytes),
             "{bytes} bytes were taken, with space for {space_bytes}"
         );
-        let warnings = stage.ask(&stage.ids()).warnings().len();
+        let warnings = stage.ask(&stage.ids()).node_warnings().len();
         ensure!(warnings > 0, "no node warns");
         each_key(stage, protocol, AT_MEMORY.clients, &written, |client, key| {
             match ask(client, key, KeyAction::Delete)? {
@@ -81,7 +82,7 @@ fn flood(stage: &mut ChaosStage<'_>, flood: Flood, space: fn(RoomReport) -> Opti
             .note(format!("{protocol:?}: {written} of {count} values fit; writes resume {took:.2?} after the deletes"));
         let has_room =
             |stage: &ChaosStage<'_>| stage.ids().iter().all(|node| figure(stage, *node, space) > space_bytes / 4 * 3);
-        stage.wait("the space to come back", PATIENCE, |stage| Ok(has_room(stage).then_some(())))?;
+        stage.wait("the space to come back", TIMEOUT, |stage| Ok(has_room(stage).then_some(())))?;
     }
     Ok(())
 }
@@ -100,17 +101,17 @@ pub(super) fn snapshot(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.note(format!("node {follower} uses {} of {} MiB for {values} values", used >> 20, budget_bytes >> 20));
     let left_at = stage.ask(&[follower]).replicas(0).map(|(_, replica)| replica.last_index).max().unwrap_or(0);
     stage.kill(follower)?;
-    stage.wait("the leader to drop its old entries", 3 * PATIENCE, |stage| {
+    stage.wait("the leader to drop its old entries", 3 * TIMEOUT, |stage| {
         console.write(0, 256, VALUE_BYTES)?;
         let status = stage.ask(&[leader]);
-        let first = status.replicas(0).next().map(|(_, replica)| replica.report().first_index);
+        let first = status.replicas(0).next().map(|(_, replica)| replica.first_index);
         Ok(first.filter(|first| *first > left_at))
     })?;
     stage.note("the leader has dropped the entries that it lacks");
     stage.start(follower)?;
-    stage.wait("the follower to install a snapshot", PATIENCE, |stage| {
+    stage.wait("the follower to install a snapshot", TIMEOUT, |stage| {
         let status = stage.ask(&[follower]);
-        let has_installed = status.reports().any(|shard| shard.counters.snapshots_installed > 0);
+        let has_installed = status.shards.iter().any(|shard| shard.counters.snapshots_installed > 0);
         Ok(status.replicas(0).any(|(_, replica)| replica.serving && has_installed).then_some(()))
     })?;
     stage.note(format!("node {follower} has returned by a snapshot"));
@@ -131,12 +132,12 @@ pub(super) fn overwrite(stage: &mut ChaosStage<'_>) -> Result<()> {
 
 /// The value that `of` selects from a node's report of its memory and disk space; 0 if the node does not answer.
 fn figure(stage: &ChaosStage<'_>, node: u64, of: fn(RoomReport) -> Option<u64>) -> u64 {
-    stage.reports(node).first().and_then(|shard| of(shard.room?)).unwrap_or(0)
+    stage.reports(node).first().and_then(|shard| of(shard.room)).unwrap_or(0)
 }
 
 /// Sends a request, and retries while the node answers that it is busy.
 fn ask(client: &mut ProtocolClient, key: &str, action: KeyAction<'_>) -> Result<KeyAnswer> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         match client.ask(key, action)? {
             KeyAnswer::Later if Instant::now() < deadline => thread::sleep(Duration::from_millis(5)),
@@ -174,9 +175,8 @@ fn each_key(
     let end = || next.store(keys.len() as u64, Relaxed);
     thread::scope(|scope| {
         let threads: Vec<_> = (0..clients).map(|_| scope.spawn(|| client().inspect_err(|_| end()))).collect();
-        let ended = stage.wait("the clients", 10 * PATIENCE, |_| {
-            Ok(threads.iter().all(|thread| thread.is_finished()).then_some(()))
-        });
+        let ended = stage
+            .wait("the clients", 10 * TIMEOUT, |_| Ok(threads.iter().all(|thread| thread.is_finished()).then_some(())));
         ended.inspect_err(|_| end())?;
         let chosen = threads.into_iter().map(|thread| thread.join().map_err(|_| anyhow!("a client panicked"))?);
         Ok(chosen.collect::<Result<Vec<_>>>().with_context(|| format!("through {protocol:?}"))?.concat())

@@ -3,8 +3,8 @@
 use anyhow::Result;
 use clap::Args;
 use ringraft_client::addresses;
-use ringraft_net::internal::{self, StatusRefusal, wildcard_problem};
-use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_net::status_report::StatusRefusal;
+use ringraft_net::wire::{self, AdminRefusal, AdminReply, wildcard_problem};
 use ringraft_tools::status;
 use serde_json::json;
 
@@ -18,14 +18,14 @@ pub(crate) struct WaitArgs {
     #[arg(long)]
     pub(super) no_wait: bool,
     /// How long to wait until the change is complete, in seconds.
-    #[arg(long = "wait", alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(long = "wait", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub(super) timeout: u64,
 }
 
 /// The address of each shard: either listed explicitly, or on consecutive ports from a single address.
 pub(crate) fn shard_addresses(given: &[String], shards: u16) -> Result<Vec<String>> {
     let given = addresses(given).map_err(Usage::of)?;
-    wildcard_problem(&given).map_or_else(|| internal::shard_addresses(&given, shards), Err).map_err(anyhow::Error::msg)
+    wildcard_problem(&given).map_or_else(|| wire::shard_addresses(&given, shards), Err).map_err(anyhow::Error::msg)
 }
 
 /// Handles a user who may change the cluster but not read its status: reports that the accepted change cannot be

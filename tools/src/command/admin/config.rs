@@ -7,7 +7,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use ringraft_engine::config::{Format, NodeArgs, SETTINGS, ValidNodeConfig, default_file};
 use ringraft_engine::host::reload::RELOAD_WARNING;
 use ringraft_engine::identity::{IdentityError, NodeIdentity};
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin;
 use serde_json::{Value, json};
@@ -204,7 +204,7 @@ fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
     let obstacles = Vec::from_iter(resolved.validate().ok().as_ref().and_then(misfit));
     resolved.warnings.extend_from_slice(&obstacles);
     let problem = resolved.validate().err().map(|error| error.to_string());
-    let values = resolved.values();
+    let values = resolved.config.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
     if arguments.json {
         let settings = SETTINGS.iter().zip(&values).map(|(info, (key, value))| {

@@ -7,10 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::{AdminRefusal, AdminReply};
-use ringraft_tools::admin;
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::wire::{AdminCommand, AdminReply};
+use ringraft_tools::{admin, status};
 use serde_json::json;
 
 use super::change::{refused, unconfirmed};
@@ -53,9 +52,6 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
     let first = addresses.first().with_context(|| format!("node {node} has no address"))?;
     match admin::ask_node(first, &request, target.timeout()).with_context(|| format!("node {node} does not answer"))? {
         AdminReply::Transferred { .. } => {}
-        AdminReply::Refused { code: AdminRefusal::UnknownGroup, .. } => {
-            bail!("node {node} runs a release that cannot be drained: upgrade it")
-        }
         reply @ AdminReply::Refused { .. } => return Ok(refused(&reply, target.json)),
         other => bail!("node {node} answered with {other:?}"),
     }
@@ -92,7 +88,7 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
     Ok(CommandOutcome::of(is_done))
 }
 
-fn led_groups(status: &ClusterStatus) -> Vec<u32> {
+fn led_groups(status: &ClusterReport) -> Vec<u32> {
     let replicas = status.shards.iter().flat_map(|shard| &shard.groups);
     replicas.filter(|replica| replica.role == "leader").map(|replica| replica.group).collect()
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
-use ringraft_net::internal::ShardReport;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::AdminRequest;
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::status;
@@ -180,7 +180,7 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
     let outcome = CommandOutcome::of(down.is_empty());
     let up = topology.nodes().iter().filter(|node| !down.contains(&node.id.0));
     let firsts: Vec<String> = up.filter_map(|node| node.addresses.first().cloned()).collect();
-    let reports = status::cluster_report(&firsts).shards;
+    let reports = status::cluster(&firsts).shards;
     if target.json {
         let mut object = document(topology);
         for node in object["nodes"].as_array_mut().into_iter().flatten() {
@@ -228,7 +228,7 @@ fn is_drained(reports: &[ShardReport], id: u64) -> Option<bool> {
     reports.iter().find(|shard| shard.node == id).map(|shard| shard.drained)
 }
 
-/// The version of a node. Up to 0.1.1, only its peers report it.
+/// The version of a node. If it does not answer, its peers may still know it.
 fn version(reports: &[ShardReport], id: u64) -> Option<String> {
     let own = reports.iter().map(|shard| (shard.node, &shard.release));
     let of_peers = reports.iter().flat_map(|shard| &shard.nodes).map(|peer| (peer.node, &peer.release));
@@ -239,7 +239,7 @@ fn version(reports: &[ShardReport], id: u64) -> Option<String> {
 fn needs_restart(reports: &[ShardReport], id: u64) -> Option<Vec<String>> {
     let own = reports.iter().find(|shard| shard.node == id)?;
     let shards = own.next_shards.filter(|shards| usize::from(*shards) != own.shard_addresses.len());
-    Some(own.needs_restart.clone()?.into_iter().chain(shards.map(|_| String::from("shards"))).collect())
+    Some(own.needs_restart.iter().cloned().chain(shards.map(|_| String::from("shards"))).collect())
 }
 
 /// The nodes with at least one shard that does not answer.

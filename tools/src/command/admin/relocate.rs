@@ -114,7 +114,7 @@ fn wait(address: &str, wanted: &str, timeout: Duration) -> bool {
 
 /// The instance of a node's data directory, as any node knows it.
 fn instance(addresses: &[String], node: u64) -> Result<u64> {
-    let reports = status::cluster_report(addresses).shards;
+    let reports = status::cluster(addresses).shards;
     let instance = reports.iter().find_map(|shard| shard.instances.get(&node)?.parse().ok());
     instance.with_context(|| {
         format!("none of the nodes that answer knows the data directory of node {node}: start node {node} once, where it was or at its new address")

@@ -14,10 +14,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use ringraft_engine::internal::ClusterReport;
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::topology::{CONTROL_VOTERS_MAX, REPLICATION_FACTOR_MAX, Topology};
-use ringraft_net::internal::{AdminCommand, ReplicaReport};
-use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_net::status_report::ReplicaReport;
+use ringraft_net::wire::{AdminCommand, AdminRefusal, AdminReply};
 use ringraft_tools::admin::{self, Changed, TopologyPoller};
 use ringraft_tools::resharding;
 use serde_json::json;
@@ -185,7 +185,7 @@ impl Progress {
             groups_done: groups_done(&report, topology, factor),
             hindrance: report.held_moves(),
             failures_survived,
-            is_final: !report.silent.is_empty() || failures_survived >= Some(report.failures_planned()),
+            is_final: !report.unreachable.is_empty() || failures_survived >= Some(report.failures_planned()),
         })
     }
 

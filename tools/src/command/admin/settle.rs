@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_tools::status;
 
 /// The longest wait for a leader. A handover takes a few flushes and round trips.
 pub(crate) const LEADER_WAIT_MAX: Duration = Duration::from_secs(2);
@@ -18,7 +19,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 ///
 /// It gives up after a poll that began when `timeout` or [`LEADER_WAIT_MAX`] had passed. The beginning counts, because a
 /// silent node delays the end of a poll by seconds, and the answers of the other nodes are that old by then.
-pub(crate) fn poll_until_settled(timeout: Duration, mut poll: impl FnMut() -> ClusterStatus) -> ClusterStatus {
+pub(crate) fn poll_until_settled(timeout: Duration, mut poll: impl FnMut() -> ClusterReport) -> ClusterReport {
     let mut began = Instant::now();
     let deadline = began + timeout.min(LEADER_WAIT_MAX);
     loop {
@@ -32,12 +33,12 @@ pub(crate) fn poll_until_settled(timeout: Duration, mut poll: impl FnMut() -> Cl
 }
 
 /// Like [`poll_until_settled`], for the shards at these addresses.
-pub(crate) fn settled_status(addresses: &[String], timeout: Duration) -> ClusterStatus {
+pub(crate) fn settled_status(addresses: &[String], timeout: Duration) -> ClusterReport {
     poll_until_settled(timeout, || status::cluster(addresses))
 }
 
 /// Whether some group has no serving leader, although enough of its voters have answered to elect one.
-fn is_between_leaders(status: &ClusterStatus) -> bool {
+fn is_between_leaders(status: &ClusterReport) -> bool {
     let leaders = status.leaders();
     let replicas = || status.shards.iter().flat_map(|shard| shard.groups.iter().map(|replica| (shard.node, replica)));
     let leaderless = || replicas().filter(|(_, replica)| !leaders.contains_key(&replica.group));
@@ -46,7 +47,7 @@ fn is_between_leaders(status: &ClusterStatus) -> bool {
         answering_nodes.entry(replica.group).or_default().insert(node);
     }
     leaderless().any(|(_, replica)| {
-        let voters = replica.report().voters;
+        let voters = &replica.voters;
         let answering_voters = voters.iter().filter(|voter| answering_nodes[&replica.group].contains(voter));
         2 * answering_voters.count() > voters.len()
     })
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     /// One group with the voters 1, 2 and 3. Each given node answers with this role, and says whether it serves.
-    fn status(replicas: &[(u64, &str, bool)]) -> ClusterStatus {
+    fn status(replicas: &[(u64, &str, bool)]) -> ClusterReport {
         let shard = |(node, role, serving): &(u64, &str, bool)| {
             let group = json!({
                 "group": 0, "role": role, "term": 6, "leader": null, "serving": serving, "commit_index": 1,

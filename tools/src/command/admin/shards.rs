@@ -5,11 +5,10 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use clap::Args;
-use ringraft_engine::internal::ClusterReport;
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::{AdminRefusal, AdminReply};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::wire::AdminCommand;
 use ringraft_tools::admin::{self, Changed};
 use ringraft_tools::resharding::{self, Resharding};
 use serde_json::json;
@@ -24,8 +23,7 @@ Examples:
   ringraft node shards --end --endpoints 10.0.0.1:7100
 
 Then restart the nodes one after the other, each when `ringraft wait --healthy --node ID` allows it. The cluster keeps its \
-data, users and certificates, but each group pauses once (tools/docs/operate.md, Change the number of shards). A node cannot \
-go back to an older release until the change has ended.
+data, users and certificates, but each group pauses once (tools/docs/operate.md, Change the number of shards).
 
 Exit code 1: the cluster refused the change, or not every node knows of it yet.";
 
@@ -53,22 +51,12 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     }
     let observe = || anyhow::Ok(resharding::report(&mut target.topology()?));
     let before = observe()?;
-    // The leader of group 0 refuses `--end` while the running nodes have different numbers of shards. A leader of
-    // release 0.1.1 does not, so check it here.
-    let may_be_unguarded = shards.is_none() && before.shards.iter().any(|shard| shard.release.is_empty());
-    if may_be_unguarded && let Some(change) = Resharding::of(&before) {
-        let is_split = !change.changed.is_empty() && !change.unchanged.is_empty();
-        ensure!(!is_split, "not done: the running nodes must have the same number first. {change}");
-    }
     let request = shards.map_or(AdminCommand::EndResharding, AdminCommand::BeginResharding).request();
     let deadline = Instant::now() + target.timeout();
     // Do not ask again for a change that is already recorded: halfway through it, group 0 may have no leader.
     let is_recorded = Resharding::of(&before).is_some_and(|change| Some(change.shards) == shards);
     match if is_recorded { Changed::Accepted } else { admin::change_nodes(&target.endpoints()?, &request, deadline)? } {
         Changed::Accepted => {}
-        Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, .. }) if has_old_node(&before) => {
-            bail!("not done: a node runs a release that cannot change its number of shards: upgrade all nodes first")
-        }
         Changed::Refused(reply) => return Ok(refused(&reply, target.json)),
     }
     if let Some(outcome) = unconfirmed(target) {
@@ -79,7 +67,7 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
         let report = observe()?;
         let change = Resharding::of(&report);
         let is_known = match (&change, shards) {
-            (Some(change), Some(_)) => change.unaware.is_empty() && report.silent.is_empty(),
+            (Some(change), Some(_)) => change.unaware.is_empty() && report.unreachable.is_empty(),
             (None, Some(shards)) => target.topology()?.shards == shards,
             (change, None) => change.is_none(),
         };
@@ -108,13 +96,8 @@ pub(super) fn run(&Shards { shards, ref target, .. }: &Shards) -> Result<Command
     Ok(SUCCESS)
 }
 
-/// Whether a node runs a release that cannot change its number of shards. Such a node does not report `old_clients`.
-fn has_old_node(report: &ClusterReport) -> bool {
-    report.shards.iter().any(|shard| shard.old_clients.is_none())
-}
-
 fn warnings(report: &ClusterReport, groups: u32, shards: u16) -> Vec<String> {
-    let old_clients: u64 = report.shards.iter().filter_map(|shard| shard.old_clients).sum();
+    let old_clients: u64 = report.shards.iter().map(|shard| shard.old_clients).sum();
     let of_clients = (old_clients > 0).then(|| {
         format!(
             "native clients of an older release have connected {old_clients} time(s) since the nodes started. They do not \

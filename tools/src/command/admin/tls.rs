@@ -7,9 +7,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use comfy_table::Table;
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::authority::{Authority, NODE_DAYS, USER_DAYS};
 use ringraft_tools::protection::{self, NodeProtection, Recommendation};
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::status;
 use serde_json::json;
 
 use super::status::roster::Roster;
@@ -150,7 +151,7 @@ pub(crate) struct Renew {
 }
 
 /// What the operator of this cluster should do next.
-pub(super) fn next_step(status: &ClusterStatus) -> Option<Recommendation> {
+pub(super) fn next_step(status: &ClusterReport) -> Option<Recommendation> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     protection::next_step(&protection::nodes(status), status.unreachable.is_empty(), now)
 }

@@ -7,8 +7,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_net::internal::AdminCommand;
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Topology};
+use ringraft_net::wire::{AdminCommand, AdminRefusal, AdminReply, AdminRequest, Topology};
 use ringraft_tools::admin;
 use serde_json::{Value, json};
 
@@ -23,7 +22,7 @@ Examples:
   ringraft transfer --dir ./cluster --group 3 --undo        the cluster chooses the leader again
 
 The group is then pinned to its new leader: the cluster leaves it there until that node stops, fails, is slow, lacks disk \
-space or memory, or is drained, or until --undo. A pin needs 0.1.2 or later on the old and the new leader.
+space or memory, or is drained, or until --undo.
 
 Exit code 1: the leadership was not handed over; the message says why. Exit code 5: the connection broke before the \
 reply came.";
@@ -104,10 +103,6 @@ fn ask(topology: Topology, group: u32, to: Option<u64>, deadline: Instant) -> Tr
     }
     let request = to.map_or(AdminCommand::Unpin(group).request(), |to| AdminRequest::Transfer { group, to });
     match admin::ask_leader(topology, group, &request, deadline) {
-        Ok(Some(AdminReply::Refused { code: code @ AdminRefusal::UnknownNode, .. })) if to.is_none() => {
-            let message = format!("the leader of group {group} runs a release that pins no groups");
-            TransferReport::of(AdminReply::Refused { code, message })
-        }
         Ok(Some(reply)) => TransferReport::of(reply),
         Ok(None) => {
             let message = "the connection broke before the answer; `ringraft status` shows who leads";

@@ -1,18 +1,17 @@
 //! The steps of `ringraft bench --background`. Each gives the nodes one kind of background work while the load runs.
 //!
-//! Invariant: a step uses only what release 0.1.1 offers, so that `--binary` can name it.
+//! Invariant: a step uses only what the newest release offers, so that `--binary` can name it.
 
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, ensure};
-use ringraft_bench::arguments::PreloadWhen;
-use ringraft_bench::figures::count;
-use ringraft_bench::internal::Arguments;
+use ringraft_bench::{Arguments, PreloadWhen};
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
-use ringraft_tools::credentials;
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_load::figures::count;
+use ringraft_tools::{credentials, status};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
 
@@ -73,7 +72,7 @@ impl Work {
         full.bench.warmup = Duration::ZERO;
         full.bench.read_percent = 0;
         full.bench.timeout = TIMEOUT;
-        full.run.verify = false;
+        full.bench.verify = false;
         match self {
             Self::Nothing => {
                 eprintln!("writing {} keys", count(load.keys as f64));
@@ -116,9 +115,9 @@ impl Work {
             Self::Nothing => testbed.sleep(CALM).map(|()| "nothing"),
             Self::DueSnapshots => {
                 let old = snapshot_indexes(&before);
-                let are_new = |now: &ClusterStatus| snapshot_indexes(now).iter().zip(&old).all(|(new, old)| new > old);
+                let are_new = |now: &ClusterReport| snapshot_indexes(now).iter().zip(&old).all(|(new, old)| new > old);
                 let (mut last, mut changed) = (old.clone(), began);
-                let have_ended = |now: &ClusterStatus| {
+                let have_ended = |now: &ClusterReport| {
                     if std::mem::replace(&mut last, snapshot_indexes(now)) != last {
                         changed = Instant::now();
                     }
@@ -129,7 +128,7 @@ impl Work {
             Self::Snapshots => run(testbed, &["snapshot", "--all"]).map(|()| "snapshots on request"),
             Self::Backup => run(testbed, &["backup", "--to", "-"]).map(|()| "a backup"),
             Self::Expiry => {
-                let are_gone = |now: &ClusterStatus| keys(now) <= load.keys;
+                let are_gone = |now: &ClusterReport| keys(now) <= load.keys;
                 until(testbed, "keys to expire", are_gone).map(|()| "a mass expiry")
             }
             Self::Return => start(testbed).map(|()| "a follower returns"),
@@ -154,20 +153,20 @@ fn ids(testbed: &Testbed<'_>) -> Vec<u64> {
     testbed.cluster.file().nodes.iter().map(|node| node.id).collect()
 }
 
-fn look(testbed: &Testbed<'_>) -> ClusterStatus {
+fn look(testbed: &Testbed<'_>) -> ClusterReport {
     status::cluster(&testbed.cluster.file().addresses())
 }
 
-fn snapshot_indexes(status: &ClusterStatus) -> Vec<u64> {
-    status.shards.iter().flat_map(|shard| &shard.groups).map(|group| group.report().snapshot_index).collect()
+fn snapshot_indexes(status: &ClusterReport) -> Vec<u64> {
+    status.shards.iter().flat_map(|shard| &shard.groups).map(|group| group.snapshot_index).collect()
 }
 
 /// The keys of all groups, with those that have expired and are not removed yet.
-fn keys(status: &ClusterStatus) -> u64 {
+fn keys(status: &ClusterReport) -> u64 {
     status.leaders().keys().filter_map(|group| status.replicas(*group).map(|(_, replica)| replica.keys).max()).sum()
 }
 
-fn until(testbed: &Testbed<'_>, what: &str, mut holds: impl FnMut(&ClusterStatus) -> bool) -> Result<()> {
+fn until(testbed: &Testbed<'_>, what: &str, mut holds: impl FnMut(&ClusterReport) -> bool) -> Result<()> {
     testbed.wait(what, || testbed.sleep(POLL).ok().filter(|()| holds(&look(testbed))))
 }
 

@@ -10,13 +10,14 @@ use std::time::Instant;
 
 use anyhow::{Context, Error, Result, ensure};
 use clap::{Args, Subcommand};
-use ringraft_bench::clock::MonotonicClock;
-use ringraft_bench::conditions::FailCondition;
-use ringraft_bench::internal::{Arguments, Cluster, LocalRun, SHARDS_MAX};
-use ringraft_bench::workload::{KEY_PREFIX, number_of};
-use ringraft_bench::{Ended, Floor, Protocol, RunSignals, TargetName};
+use ringraft_bench::{
+    Arguments, Cluster, Ended, FailCondition, Floor, LocalRun, Protocol, RunSignals, SHARDS_MAX, TargetName,
+};
 use ringraft_client::tokio::Client;
 use ringraft_client::{Options, RangeQuery};
+use ringraft_load::clock::MonotonicClock;
+use ringraft_load::targets::operation::KEY_PREFIX;
+use ringraft_load::workload::number_of;
 use ringraft_tools::local_cluster::{Http, LocalCluster, Shape};
 use ringraft_tools::{admin, credentials, greeting, output};
 
@@ -155,7 +156,7 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         Some(BenchCommand::Sweep(sweep)) => return sweep::run(sweep, &stop).map(|()| SUCCESS),
         Some(BenchCommand::Turns(turns)) => return turns::run(turns, &stop).map(|()| SUCCESS),
         Some(BenchCommand::Merge(merge)) => {
-            let mut ended = ringraft_bench::merge::merge(&merge.dirs)?;
+            let mut ended = ringraft_bench::merge(&merge.dirs)?;
             ended.conditions.clone_from(&merge.fail_if);
             merge.output.as_deref().map(ringraft_bench::prepare_output).transpose().map_err(once)?;
             return Ok(save_and_print(&ended, merge.output.as_deref(), merge.json, None));
@@ -262,7 +263,7 @@ fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, 
     // The addresses of the gateways do not speak the native protocol.
     let are_shards = matches!(bench.protocol, Protocol::Native | Protocol::Redis);
     if is_ringraft && are_shards && bench.endpoints.len() > 1 {
-        greeting::greet(&bench.endpoints, None, admin::PATIENCE)?;
+        greeting::greet(&bench.endpoints, None, admin::TIMEOUT)?;
     }
     if is_ringraft {
         let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };

@@ -10,7 +10,7 @@ use ringraft_tools::chaos::load::LoadOptions;
 use ringraft_tools::chaos::runner::{RunResult, RunVerdict, Runner};
 use ringraft_tools::chaos::scenario::{ChaosScenario, SCENARIOS, find};
 use ringraft_tools::chaos::setup::Environment;
-use ringraft_tools::folder::real_folder;
+use ringraft_tools::real_disk::directory_on_disk;
 use serde_json::{Value, json};
 
 use super::interrupt;
@@ -78,7 +78,7 @@ pub(crate) fn run(arguments: &Chaos) -> Result<CommandOutcome> {
     let executable = std::env::current_exe().context("cannot find the path of this program")?;
     let load = LoadOptions { clients: arguments.clients, pause_us: arguments.pause_us, seed: arguments.seed };
     let environment = Environment { executable: &executable, stop: &stop, load };
-    let parent = arguments.dir.clone().unwrap_or_else(real_folder);
+    let parent = arguments.dir.clone().unwrap_or_else(directory_on_disk);
     let mut runner = Runner::new(environment, &parent, arguments.out.as_deref(), arguments.json);
     let say = |line: &str| if arguments.json { eprintln!("{line}") } else { println!("{line}") };
     let mut results = Vec::new();

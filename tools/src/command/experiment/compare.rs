@@ -10,8 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, MedianRatio, Page, Tile, Tone, hidden_words};
+use ringraft_bench::page::{Across, Block, Chart, Grid, Line, Page, Tile, Tone};
+use ringraft_bench::{MedianRatio, hidden_words};
+use ringraft_load::figures::median;
 use serde::Serialize;
 
 use super::reports::{self, System};

@@ -13,9 +13,10 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use ringraft_bench::BenchArgs;
-use ringraft_bench::internal::Grid;
+use ringraft_bench::page::Grid;
 use ringraft_bench::system::Sampler;
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_tools::status;
 use serde::Serialize;
 
 use super::testbed::{START_TIMEOUT, STOP_TIMEOUT, Testbed, servers};
@@ -71,7 +72,7 @@ fn counted(bench: &BenchArgs, testbed: &mut Testbed<'_>, phase: &'static str, st
 }
 
 /// The number of groups that each node leads.
-fn led(status: &ClusterStatus) -> BTreeMap<u64, usize> {
+fn led(status: &ClusterReport) -> BTreeMap<u64, usize> {
     let mut led = BTreeMap::new();
     for (leader, _) in status.leaders().values() {
         *led.entry(*leader).or_default() += 1;

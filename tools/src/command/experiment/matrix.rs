@@ -4,7 +4,7 @@
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_sim::matrix::{self, FullReport, MatrixOptions};
+use ringraft_sim::matrix::{self, MatrixOptions, MatrixReport};
 use serde_json::{Value, json};
 
 use crate::command::shared::outcome::CommandOutcome;
@@ -36,21 +36,22 @@ pub(crate) fn run(arguments: &Matrix) -> Result<CommandOutcome> {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let threads = arguments.threads.map_or(processors, usize::from);
     let options = MatrixOptions { pair_stride: arguments.pairs as usize, threads };
-    let report = matrix::run_full(&options).map_err(anyhow::Error::msg)?;
+    let report = matrix::run(&options).map_err(anyhow::Error::msg)?;
     if arguments.json {
         println!("{:#}", to_json(&report));
     } else {
         print!("{report}");
     }
-    Ok(CommandOutcome::of(report.matrix.violation_count == 0))
+    Ok(CommandOutcome::of(report.violation_count == 0))
 }
 
-fn to_json(FullReport { matrix: report, repaired, .. }: &FullReport) -> Value {
+fn to_json(report: &MatrixReport) -> Value {
     let rows = report.rows.iter().map(|(row, counts)| {
+        let serves = counts.serves + counts.repaired;
         json!({
             "ending": row.ending.name(), "damage": row.damage, "replicas": row.replicas,
-            "recovered": counts.recovered, "serves": counts.serves, "stopped": counts.stopped, "lost": counts.lost,
-            "repaired": repaired.get(row).copied().unwrap_or(0),
+            "recovered": counts.recovered, "serves": serves, "stopped": counts.stopped, "lost": counts.lost,
+            "repaired": counts.repaired,
         })
     });
     json!({

@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_tools::status;
 use rustix::process::Signal;
 
 use super::testbed::Testbed;
@@ -79,13 +80,13 @@ impl Outage {
 }
 
 /// The applied index of each group of a node; `None` if it does not answer.
-fn applied(status: &ClusterStatus, node: u64) -> Option<BTreeMap<u32, u64>> {
+fn applied(status: &ClusterReport, node: u64) -> Option<BTreeMap<u32, u64>> {
     let mut shards = status.shards.iter().filter(|shard| shard.node == node).peekable();
     shards.peek()?;
     Some(shards.flat_map(|shard| &shard.groups).map(|group| (group.group, group.last_applied)).collect())
 }
 
-fn lag(status: &ClusterStatus, applied: &BTreeMap<u32, u64>) -> u64 {
+fn lag(status: &ClusterReport, applied: &BTreeMap<u32, u64>) -> u64 {
     let committed = |group| status.replicas(group).map(|(_, replica)| replica.commit_index).max().unwrap_or(0);
     applied.iter().map(|(group, applied)| committed(*group).saturating_sub(*applied)).sum()
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
-use ringraft_bench::internal::{hidden_in_message, in_turns};
+use ringraft_bench::{hidden_in_message, in_turns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

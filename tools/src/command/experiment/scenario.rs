@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use ringraft_bench::figures::time;
-use ringraft_bench::internal::{Arguments, Cluster, Grid};
-use ringraft_bench::{BenchArgs, Ended};
+use ringraft_bench::page::Grid;
+use ringraft_bench::{Arguments, BenchArgs, Cluster, Ended};
+use ringraft_load::figures::time;
 use serde::Serialize;
 
 use super::background::Work;

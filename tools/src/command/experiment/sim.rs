@@ -9,10 +9,9 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_sim::internal::Excused;
 use ringraft_sim::runner::{Campaign, CampaignSummary, campaign};
 use ringraft_sim::scenario::{SCENARIOS, Scenario, run_counting};
-use ringraft_sim::{RunOutcome as Run, Statistics, TraceMode, Violation};
+use ringraft_sim::{Excused, RunOutcome as Run, Statistics, TraceMode, Violation};
 use serde_json::json;
 
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
@@ -267,8 +266,7 @@ mod mutants {
 #[cfg(feature = "mutants")]
 mod mutants {
     use anyhow::Result;
-    use ringraft_sim::internal::{Mutant, search_for, search_until_caught};
-    use ringraft_sim::mutation::unmutated;
+    use ringraft_sim::mutation::{Mutant, search_for, search_until_caught, unmutated};
     use serde_json::json;
 
     use super::{CommandOutcome, Sim, Usage, jobs, table};

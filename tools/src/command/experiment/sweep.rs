@@ -14,9 +14,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_bench::duration;
-use ringraft_bench::figures::time;
-use ringraft_bench::internal::{hidden_words, with_credentials_of};
+use ringraft_bench::{duration, hidden_words, with_credentials_of};
+use ringraft_load::figures::time;
 
 use self::curve::{Curve, Point};
 use self::search::Showing;

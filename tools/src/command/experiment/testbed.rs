@@ -9,12 +9,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use ringraft_bench::clock::{Clock, MonotonicClock};
-use ringraft_bench::internal::{Arguments, Cluster, measure};
-use ringraft_bench::{Ended, Protocol, RunSignals, ServerProcess};
+use ringraft_bench::system::ServerProcess;
+use ringraft_bench::{Arguments, Cluster, Ended, Protocol, RunSignals, measure};
 use ringraft_engine::host::raise_limit;
-use ringraft_tools::folder::real_folder;
+use ringraft_load::clock::{Clock, MonotonicClock};
 use ringraft_tools::local_cluster::{ClusterFile, Lifetime, LocalCluster, Shape};
+use ringraft_tools::real_disk::directory_on_disk;
 use ringraft_tools::{credentials, status};
 use rustix::process::Resource;
 use tempfile::TempDir;
@@ -58,7 +58,7 @@ impl<'a> Testbed<'a> {
         shape: &Shape,
         stop: &'a AtomicBool,
     ) -> Result<Self> {
-        let parent = parent.map_or_else(real_folder, Path::to_owned);
+        let parent = parent.map_or_else(directory_on_disk, Path::to_owned);
         let dir = TempDir::with_prefix_in("ringraft-bench-", &parent);
         let dir = dir.with_context(|| format!("cannot make a directory in {}", parent.display()))?;
         let executable = match binary {

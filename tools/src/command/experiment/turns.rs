@@ -9,8 +9,9 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Grid, MedianRatio, hidden_in_message, hidden_line};
+use ringraft_bench::page::Grid;
+use ringraft_bench::{MedianRatio, hidden_in_message, hidden_line};
+use ringraft_load::figures::median;
 use serde_json::{Value, json};
 
 use self::plot::Axis;

@@ -1,7 +1,6 @@
 //! Finds the flags of `ringraft bench` that have no effect together with the others.
 
-use ringraft_bench::internal::Arguments;
-use ringraft_bench::{Protocol, TargetName};
+use ringraft_bench::{Arguments, Protocol, TargetName};
 
 /// What a command line of `ringraft bench` runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +46,7 @@ const CLUSTER_FLAGS: [&str; 6] = ["nodes", "groups", "shards", "dir", "secure", 
 /// A warning for each given flag that has no effect. Call it after [`Arguments::prepare`].
 pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
     let is_ringraft = load.target == TargetName::Ringraft;
-    let has_gets = load.read_percent > 0 || load.run.workload.is_some() || load.run.verify;
+    let has_gets = load.read_percent > 0 || load.workload.is_some() || load.verify;
     let rules: [(bool, &[&str], &str); 11] = [
         (kind == RunKind::Idle, &LOAD_FLAGS, "with --idle, which sends no load"),
         (

@@ -5,7 +5,7 @@ use std::num::{IntErrorKind, ParseIntError};
 
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use ringraft_bench::internal::hidden_in_message;
+use ringraft_bench::hidden_in_message;
 
 const ADDRESS: &str = "\
 name the cluster in one of these ways:
@@ -18,6 +18,9 @@ to write a backup, run `ringraft backup --to FILE`; to check one, run `ringraft 
 
 const RESTORE: &str = "\
 a backup is restored into a new cluster; for a local one, run `ringraft cluster start --dir NEW_DIR --restore BACKUP`";
+
+const WAIT: &str = "\
+to limit the wait for a change of nodes, say --wait SECONDS; --timeout-ms, where a command has it, is for one request";
 
 /// Words that people type as a command, for which clap would suggest nothing or the wrong command.
 const MISTAKEN_COMMANDS: [(&str, &str); 6] = [
@@ -52,6 +55,11 @@ pub(crate) fn added_to(mut error: Error) -> Error {
         ErrorKind::UnknownArgument if restores_into_existing_cluster(&error) => {
             error.remove(ContextKind::SuggestedArg);
             RESTORE
+        }
+        ErrorKind::UnknownArgument if wants_to_limit_a_change(&error) => {
+            // The parser would suggest `--timeout-ms`, which turns seconds into milliseconds.
+            error.remove(ContextKind::SuggestedArg);
+            WAIT
         }
         ErrorKind::InvalidSubcommand => {
             let typed = context(&error, ContextKind::InvalidSubcommand);
@@ -100,6 +108,13 @@ fn restores_into_existing_cluster(error: &Error) -> bool {
     is_about(error, "restore") && ["--dir", "--endpoints", "--addr"].contains(&flag.as_str())
 }
 
+/// Whether a command that changes nodes was given `--timeout`.
+fn wants_to_limit_a_change(error: &Error) -> bool {
+    let changes_nodes =
+        ["add", "join", "move", "remove", "replace", "replicas"].iter().any(|name| is_about(error, name));
+    changes_nodes && context(error, ContextKind::InvalidArg) == "--timeout"
+}
+
 /// Whether the error's usage line names this command.
 fn is_about(error: &Error, command: &str) -> bool {
     context(error, ContextKind::Usage).split_whitespace().any(|word| word == command)
@@ -145,6 +160,14 @@ mod tests {
         for (word, meant) in [("rm", "ringraft delete"), ("stop", "cluster stop"), ("keys", "ringraft list")] {
             let said = message(&format!("ringraft {word}"));
             assert!(said.contains(meant) && !said.contains("similar"), "{said}");
+        }
+    }
+
+    #[test]
+    fn a_timeout_for_a_change_of_nodes_leads_to_wait() {
+        for command in ["node remove 9", "cluster add", "cluster replicas 3", "join"] {
+            let said = message(&format!("ringraft {command} --timeout 5"));
+            assert!(said.contains("--wait SECONDS") && !said.contains("similar"), "{said}");
         }
     }
 

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::host::restore;
-use ringraft_engine::internal::ClusterReport;
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
-use ringraft_tools::status::{self, ClusterStatus, GroupStatus, ShardStatus};
+use ringraft_tools::status;
 use serde_json::json;
 
 use super::prepare::{self, Prepare};
@@ -194,7 +195,7 @@ pub(crate) struct Add {
     #[arg(long, value_name = "NODE")]
     replace: Option<u64>,
     /// How long to wait until the change is complete, in seconds.
-    #[arg(long = "wait", alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(long = "wait", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: u64,
     /// Print one JSON object instead of a line.
     #[arg(long)]
@@ -211,7 +212,7 @@ pub(crate) struct Remove {
     #[arg(long)]
     dir: PathBuf,
     /// How long to wait until the change is complete, in seconds.
-    #[arg(long = "wait", alias = "timeout", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(long = "wait", value_name = "SECONDS", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     timeout: u64,
     /// Print one JSON object instead of a line.
     #[arg(long)]
@@ -333,7 +334,7 @@ fn start(arguments: &Start) -> Result<CommandOutcome> {
     let leaders = status.leaders();
 
     let topology = Roster::from(cluster.file().clone()).topology();
-    let report = wait_for_followers(status.report(), &topology, &cluster.file().addresses());
+    let report = wait_for_followers(status, &topology, &cluster.file().addresses());
 
     if arguments.json {
         let leaders: Vec<_> =
@@ -376,19 +377,19 @@ fn wait_for_followers(mut report: ClusterReport, topology: &Topology, addresses:
     let deadline = Instant::now() + CATCH_UP_WAIT_MAX;
     while report.failures_survived(topology) < Some(report.failures_planned()) && Instant::now() < deadline {
         thread::sleep(PAUSE);
-        report = status::cluster_report(addresses);
+        report = status::cluster(addresses);
     }
     report
 }
 
 /// Waits until the cluster serves and each node has a link to another node. The link needs its own check: a majority
 /// serves without the other nodes, and a node that all its peers refuse still answers status requests.
-fn wait_until_linked(cluster: &mut LocalCluster, timeout: Duration) -> Result<ClusterStatus> {
+fn wait_until_linked(cluster: &mut LocalCluster, timeout: Duration) -> Result<ClusterReport> {
     let (deadline, has_peers) = (Instant::now() + timeout, cluster.file().nodes.len() > 1);
-    let is_alone = |shard: &&ShardStatus| has_peers && shard.shard == 0 && shard.report().peers_connected.is_empty();
+    let is_alone = |shard: &&ShardReport| has_peers && shard.shard == 0 && shard.peers_connected.is_empty();
     loop {
         let status = cluster.wait_until_serving(timeout)?;
-        let Some(&ShardStatus { node, .. }) = status.shards.iter().find(is_alone) else { return Ok(status) };
+        let Some(&ShardReport { node, .. }) = status.shards.iter().find(is_alone) else { return Ok(status) };
         ensure!(
             Instant::now() < deadline,
             "node {node} runs, but no other node has accepted it after {timeout:?}: do what its log says, or give it more \
@@ -405,7 +406,7 @@ fn wait_for_replicas(cluster: &LocalCluster) -> Result<()> {
     let shared = TopologyPoller::new(&file.endpoints()).look()?.shared.clone();
     let factor = shared.iter().find(|(key, _)| key == "replication_factor").and_then(|(_, value)| value.parse().ok());
     let wanted = factor.unwrap_or(1).min(file.nodes.len());
-    let voters = |group: &GroupStatus| group.report().voters.len();
+    let voters = |group: &ReplicaReport| group.voters.len();
     let mut reported = None;
     loop {
         let status = status::cluster(&file.addresses());

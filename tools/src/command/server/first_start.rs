@@ -7,7 +7,7 @@ use ringraft_engine::address::Address;
 use ringraft_engine::config::NodeArgs;
 use ringraft_engine::exit;
 use ringraft_engine::identity::NodeIdentity;
-use ringraft_net::internal::shell_word;
+use ringraft_net::excerpt::shell_word;
 
 /// Configuration files that other stores read from the working directory by default.
 const FILES: [&str; 2] = ["cluster.json", "raft.yaml"];

@@ -25,9 +25,9 @@ use ringraft_engine::exit;
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::NodeIdentity;
 use ringraft_engine::topology::{NodeRecord, Topology};
-use ringraft_gateway::internal::admin::GetClusterStatusRequest;
-use ringraft_gateway::internal::admin::admin_service_client::AdminServiceClient;
-use ringraft_net::internal::shell_word;
+use ringraft_gateway::grpc::proto::admin::GetClusterStatusRequest;
+use ringraft_gateway::grpc::proto::admin::admin_service_client::AdminServiceClient;
+use ringraft_net::excerpt::shell_word;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
@@ -100,7 +100,7 @@ pub(crate) struct Join {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["data_dir", "address", "listen", "zone", "id", "prepare", "node_arguments"])]
     config: Option<String>,
     /// How long to try until the cluster accepts the node, in seconds.
-    #[arg(long, value_name = "SECONDS", alias = "timeout", default_value_t = 30)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     wait: u64,
     /// More arguments for the node; `ringraft node --help` lists them.
@@ -206,7 +206,7 @@ fn prepared_text(node: &Configured) -> Result<String> {
 /// choose the same id, and the cluster gives it to only one.
 fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Result<AcceptedNode, AdminReply>> {
     let deadline = Instant::now() + Duration::from_secs(arguments.wait);
-    let mut watch = TopologyPoller::new(&ringraft_tools::greeting::greet(seeds, None, admin::PATIENCE)?);
+    let mut watch = TopologyPoller::new(&ringraft_tools::greeting::greet(seeds, None, admin::TIMEOUT)?);
     loop {
         let look = || {
             watch.look().cloned().or_else(|error| {
@@ -222,7 +222,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         let flags = node_flags(arguments, newcomer, id, &view)?;
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
-        if node.config.local().zone.0.is_empty()
+        if node.config.zone.0.is_empty()
             && view.topology.nodes().iter().any(|other| view.topology.zone(other.id).is_some())
         {
             eprintln!("ringraft: warning: the other nodes have zones, and this one counts as its own: give it --zone");
@@ -257,7 +257,7 @@ fn nodes_by_grpc(seed: &str) -> Option<Vec<String>> {
             AdminServiceClient::new(channel).get_cluster_status(GetClusterStatusRequest::default()).await.ok()?;
         Some(status.into_inner().nodes.into_iter().filter_map(|node| node.addresses.into_iter().next()).collect())
     };
-    runtime().ok()?.block_on(async { tokio::time::timeout(admin::PATIENCE, ask).await.ok()? })
+    runtime().ok()?.block_on(async { tokio::time::timeout(admin::TIMEOUT, ask).await.ok()? })
 }
 
 /// Whether this id was removed or belongs to another instance.

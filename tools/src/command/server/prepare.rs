@@ -30,8 +30,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_engine::topology::REPLICATION_FACTOR_MAX;
-use ringraft_net::internal::zone_doubts;
 use ringraft_net::text;
+use ringraft_net::wire::zone_doubts;
 use ringraft_tools::authority::{self, Authority, NODE_DAYS, SCRAPER, USER_DAYS};
 use serde_json::json;
 
@@ -189,7 +189,7 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
 
 /// Prints what looks like a mistake in the new nodes.
 fn warn(arguments: &Prepare, present: &[PresentNode], nodes: &[PreparedNode]) {
-    let new = nodes.iter().map(|node| (node.config.id, node.config.local().zone.0.as_str()));
+    let new = nodes.iter().map(|node| (node.config.id, node.config.zone.0.as_str()));
     let zones: Vec<_> = present.iter().map(|node| (node.id, node.values["zone"].as_str())).chain(new).collect();
     zone_doubts(&zones).for_each(|doubt| eprintln!("ringraft: warning: {doubt}"));
     if let Some(doubt) = disk::doubt(nodes[0].config.shards, arguments.disk_shards) {
@@ -300,7 +300,7 @@ mod tests {
             [0, 1, 2].map(|index| of(index).listen_address(6)),
             ["10.0.0.1:7106", "[fd00::2]:7106", "0.0.0.0:7106"]
         );
-        assert_eq!([0, 1, 2].map(|index| of(index).local().zone.0.as_str()), ["", "a", "Rack-b"]);
+        assert_eq!([0, 1, 2].map(|index| of(index).zone.0.as_str()), ["", "a", "Rack-b"]);
         assert_eq!(of(2).services().http, "db3.example:8080");
         let steps = steps(&given.dir, &plan, &[], &nodes, None);
         assert!(

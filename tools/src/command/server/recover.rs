@@ -5,19 +5,17 @@
 //! it can be read back.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io;
 use std::net::{TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{fs, io};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::config::NodeConfig;
-use ringraft_engine::internal::plan_all_stopped;
-use ringraft_engine::recover::{FolderReport, RecoveryPlan, Survivor};
+use ringraft_engine::recover::{DirectoryReport, RecoveryPlan, Survivor, plan_all_stopped};
 use ringraft_engine::topology::CONTROL_GROUP;
-use ringraft_net::internal::shell_word;
+use ringraft_net::excerpt::shell_word;
 use ringraft_net::text;
 
 use crate::command::admin::backup::{BackupOutput, print_summary};
@@ -165,7 +163,8 @@ fn inspect(arguments: &Inspect) -> Result<CommandOutcome> {
 }
 
 fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
-    let reports = arguments.reports.iter().map(|path| read(path, FolderReport::decode)).collect::<Result<Vec<_>>>()?;
+    let reports =
+        arguments.reports.iter().map(|path| read(path, DirectoryReport::decode)).collect::<Result<Vec<_>>>()?;
     let plan = if arguments.all_stopped {
         plan_all_stopped(&reports)?
     } else {
@@ -187,7 +186,7 @@ fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
 }
 
 /// Checks that nothing answers at the addresses of the nodes that should be off.
-fn check_silence(arguments: &MakePlan, reports: &[FolderReport]) -> Result<()> {
+fn check_silence(arguments: &MakePlan, reports: &[DirectoryReport]) -> Result<()> {
     // Every report lists the members, and each try can take a second.
     let mut addresses = BTreeSet::new();
     for member in reports.iter().flat_map(|report| &report.members) {
@@ -215,7 +214,7 @@ fn answers(address: &str) -> bool {
     found.into_iter().any(|address| TcpStream::connect_timeout(&address, ANSWER_TIMEOUT).is_ok())
 }
 
-fn print_groups(plan: &RecoveryPlan, reports: &[FolderReport]) {
+fn print_groups(plan: &RecoveryPlan, reports: &[DirectoryReport]) {
     for (group, source) in plan.groups.iter().enumerate().take_while(|_| plan.groups.len() <= LINES_MAX) {
         let (node, keys, index) = (source.node, source.keys, source.index);
         match (source.is_lost(), source.is_complete) {
@@ -249,7 +248,7 @@ fn print_groups(plan: &RecoveryPlan, reports: &[FolderReport]) {
     }
 }
 
-fn print_next_steps(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) {
+fn print_next_steps(plan: &RecoveryPlan, reports: &[DirectoryReport], file: &Path) {
     // The data directory stays a placeholder. A report may be of a copy, and the command ends the node that it is given.
     println!("Next, copy the plan to the machine of each of these nodes, and run there (DATA is its data directory):");
     let file = shell_word(&file.to_string_lossy());
@@ -275,7 +274,7 @@ fn print_next_steps(plan: &RecoveryPlan, reports: &[FolderReport], file: &Path) 
 
 /// The most voters that a group of the plan has. That shows the present replication factor, while the settings of a
 /// node only have the founding one. Group 0 is left out, because it has up to five voters with any factor.
-fn most_voters(plan: &RecoveryPlan, reports: &[FolderReport]) -> usize {
+fn most_voters(plan: &RecoveryPlan, reports: &[DirectoryReport]) -> usize {
     let mut most = 0;
     for report in reports {
         for replica in report.replicas.iter().filter(|replica| replica.group != CONTROL_GROUP.0) {

@@ -7,8 +7,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use ringraft_access::Document;
 use ringraft_engine::config::{NodeArgs, NodeConfig, NodeConfigError, ValidNodeConfig};
-use ringraft_engine::host::restore::{self, RestoredUsers};
-use ringraft_engine::internal::SinceBackup;
+use ringraft_engine::host::restore::{self, RestoredUsers, SinceBackup};
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
@@ -60,7 +59,7 @@ fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError
     let is_set = arguments.node.resolve()?.origins.contains_key("groups");
     match arguments.backups.first().filter(|_| !is_set).and_then(|backup| restore::groups_of(backup)) {
         Some(groups) => {
-            config.with(NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) })
+            (NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) }).validate()
         }
         None => Ok(config),
     }

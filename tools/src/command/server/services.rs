@@ -17,8 +17,7 @@ use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::internal::{Launch, OwnNode, launch};
-use ringraft_gateway::{Addresses, CpuProfile, ReplicaChange, Running, Settings, Sources, Telemetry};
+use ringraft_gateway::{Addresses, CpuProfile, OwnNode, ReplicaChange, Running, Settings, Sources, Telemetry, start};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 use rustix::thread::{CpuSet, sched_getaffinity};
@@ -45,18 +44,8 @@ pub(crate) fn serve(config: &ValidNodeConfig, tls: &Tls, observer: &mut Observer
     if !settings.is_on() {
         return Ok(None);
     }
-    let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
-    let threads = threads.min(threads_that_fit(config.connections_max, config.addresses().len()));
-
-    // Limit watches like connections: HTTP/2 carries many watches on one connection, and each takes about as much
-    // memory as a connection.
-    let watches_max = config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize;
-    let (sources, stopping) = (sources(observer), observer.stopping());
-    let metrics = observer.clone();
-    let record = Box::new(move |protocol, end, time| metrics.record(protocol, end, time));
-    let node = OwnNode { address: config.address(config.node(), 0), record: Some(record) };
-    let shares_port = config.shares_port();
-    let running = launch(Launch { settings, sources, threads, watches_max, stopping, node, shares_port })?;
+    let threads = settings.threads;
+    let running = start(settings, sources(config, observer))?;
     if let Some(port) = running.shared_port().map(AssertUnwindSafe) {
         observer.to_gateway = Some(Arc::new(move |stream| port.offer(stream)));
     }
@@ -85,7 +74,11 @@ fn threads_that_fit(connections_max: u32, nodes: usize) -> NonZero<usize> {
 }
 
 /// The gateway's data sources, backed by the node's observer.
-fn sources(observer: &Observer) -> Sources {
+fn sources(config: &ValidNodeConfig, observer: &Observer) -> Sources {
+    let recorder = observer.clone();
+    let record = Box::new(move |protocol, end, time| recorder.record(protocol, end, time));
+    let node = OwnNode { address: config.address(config.node(), 0), record: Some(record) };
+
     let (metrics, changes) = (observer.clone(), observer.clone());
     let (access, audit) = (observer.clone(), observer.clone());
     Sources {
@@ -94,6 +87,8 @@ fn sources(observer: &Observer) -> Sources {
         profile: Arc::new(|duration, stop| profile(duration, stop).map_err(|error| format!("{error:#}"))),
         access: Arc::new(move || access.access()),
         audit: Arc::new(move |event| audit.audit(&event)),
+        stopping: observer.stopping(),
+        node: Arc::new(node),
     }
 }
 
@@ -134,6 +129,8 @@ fn telemetry(config: &ValidNodeConfig) -> Option<Telemetry> {
 fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
     let head_timeout = Duration::from_millis(config.http_head_timeout_ms);
     let text = |address: &Option<Address>| address.as_ref().map(|address| address.of_shard(0)).unwrap_or_default();
+    let threads = threads(config.shards, &config.cpus.0, &sched_getaffinity(None).unwrap_or_default());
+
     Ok(Settings {
         node: config.id,
         endpoints: endpoints(config)?,
@@ -142,9 +139,14 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
         grpc_address: text(&config.grpc_address),
         metrics_address: text(&config.metrics_address),
         pprof_address: text(&config.pprof_address),
+        shares_port: config.shares_port(),
+        threads: threads.min(threads_that_fit(config.connections_max, config.addresses().len())),
         proxy: config.http_proxy == Switch::On,
         connections_max: config.http_connections_max as usize,
         requests_max: config.http_requests_max as usize,
+        // Limit watches like connections: HTTP/2 carries many watches on one connection, and each takes about as much
+        // memory as a connection.
+        watches_max: config.watches_max.min(config.http_connections_max.max(GATEWAY_WATCHES_MIN)) as usize,
         answers_bytes_max: config.http_answers_bytes_max as usize,
         write_timeout: Duration::from_millis(config.http_write_timeout_ms),
         body_bytes_max: config.request_bytes_max as usize * BODY_FACTOR,

@@ -30,10 +30,7 @@ pub(crate) fn put_bytes(object: &mut Value, name: &str, bytes: Option<&[u8]>) {
     match bytes.map(std::str::from_utf8) {
         None => object[name] = Value::Null,
         Some(Ok(text)) => object[name] = json!(text),
-        Some(Err(_)) => {
-            let hexadecimal: String = bytes.unwrap_or_default().iter().map(|byte| format!("{byte:02x}")).collect();
-            object[format!("{name}_hex")] = json!(hexadecimal);
-        }
+        Some(Err(_)) => object[format!("{name}_hex")] = json!(bytes.map(hex::encode)),
     }
 }
 

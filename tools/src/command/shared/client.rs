@@ -57,9 +57,7 @@ pub(crate) struct ClusterArgs {
 }
 
 fn cluster_id(text: &str) -> Result<[u8; 16], &'static str> {
-    let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let id = u128::from_str_radix(text, 16).ok().filter(|_| is_whole);
-    id.map(u128::to_be_bytes).ok_or("expected 32 hexadecimal digits")
+    hex::FromHex::from_hex(text).map_err(|_| "expected 32 hexadecimal digits")
 }
 
 /// Makes `--endpoints` optional, for a read-only command. The default is the node on this machine.
@@ -96,7 +94,7 @@ impl ClusterArgs {
         }
         let local = self.dir.as_deref().map(ClusterFile::read).transpose()?;
         let wanted = self.cluster_id.or_else(|| cluster_id(&local?.cluster_id).ok());
-        let endpoints = greeting::greet(&self.given_endpoints()?, wanted, self.timeout().min(admin::PATIENCE))?;
+        let endpoints = greeting::greet(&self.given_endpoints()?, wanted, self.timeout().min(admin::TIMEOUT))?;
         if greeting::cluster().is_some() {
             _ = self.greeted.set(endpoints.clone());
         }
@@ -124,7 +122,7 @@ impl ClusterArgs {
             return Ok(ClusterFile::read(directory)?.addresses());
         }
         let mut topology = self.topology()?;
-        let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard_report(address).ok());
+        let first = self.endpoints()?.first().and_then(|address| ringraft_tools::status::shard(address).ok());
         if first.is_some_and(|shard| shard.next_shards.is_some()) {
             ringraft_tools::resharding::report(&mut topology);
         }

@@ -3,10 +3,9 @@
 //! After a power outage, a node may start before its network and its name server. The wait happens once, before any
 //! part of the node starts.
 
-use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs, UdpSocket};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use ringraft_engine::config::ValidNodeConfig;
 use tracing::{info, warn};
@@ -52,7 +51,7 @@ pub(crate) fn wait(config: &ValidNodeConfig) {
 /// Binds with the socket options of a shard. With other options, binding fails for a minute after a node has stopped
 /// there.
 pub(crate) fn listen_as_shard(address: &str) -> io::Result<TcpListener> {
-    ringraft_net::internal::listener(address.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?)
+    ringraft_net::connection::listener(address.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?)
 }
 
 /// Checks that `host:port` resolves to an address of this machine. Ignores whether the port is in use.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 
-use ringraft_net::internal::{VALUE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{VALUE_CHARS_MAX, excerpt};
 
 const PREFIX: &str = "RINGRAFT_";
 /// The variable that names the file for `--credentials`. It is not read through clap, because an empty value counts as

@@ -91,7 +91,7 @@ fn leaders_hand_over_and_replicas_take_snapshots() {
     assert_eq!(other["node"], 2);
     assert_eq!(send(&address, "POST /admin/transfer", &json!({ "undo": true })).status, 200);
     let status = ringraft_tools::status::cluster(&cluster.file().addresses());
-    assert!(status.shards.iter().all(|shard| shard.rest["pinned_groups"] == json!([])));
+    assert!(status.shards.iter().all(|shard| shard.pinned_groups.is_empty()));
     for (line, body, status, code) in [
         ("POST /admin/transfer", json!({ "to": 9 }), 404, "not_found"),
         ("POST /admin/transfer", json!({ "group": 9 }), 404, "not_found"),

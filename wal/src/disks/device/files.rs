@@ -16,12 +16,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use ::glommio::allocate_dma_buffer_global;
-use ::glommio::io::{Directory, DmaFile, OpenOptions, ReadResult};
+use ::glommio::io::{Directory, DmaFile, OpenOptions};
 use rustix::fs::{FallocateFlags, OFlags};
 
 use super::errors::{Short, from_glommio};
 use super::host::{DiskHost, Lane};
 use super::plain::{PlainFile, on_thread};
+use crate::buffer::Buffer;
 use crate::directory::checks::{OpenError, check_direct_io, is_polled, lacks_direct_io};
 use crate::directory::lock::try_lock;
 use crate::directory::mounts::write_may_sleep;
@@ -37,24 +38,6 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 const RETRIES_MAX: u32 = 8;
 /// A short write is resumed at a multiple of this many bytes, because direct I/O must be aligned.
 const SECTOR_BYTES: usize = 512;
-
-/// Memory of a [`GlommioDisk`](super::GlommioDisk).
-#[derive(Debug)]
-pub enum Buffer {
-    /// A buffer for writing. Without io_uring, also the result of a read.
-    Write(Rc<DmaBuffer>),
-    /// The result of a read.
-    Read(ReadResult),
-}
-
-impl AsRef<[u8]> for Buffer {
-    fn as_ref(&self) -> &[u8] {
-        match self {
-            Self::Write(buffer) => buffer.as_bytes(),
-            Self::Read(result) => result,
-        }
-    }
-}
 
 /// Returns a buffer of `length` bytes that holds `start`, followed by zeros.
 pub(crate) fn padded(start: &[u8], length: usize) -> Rc<DmaBuffer> {

@@ -12,10 +12,11 @@ use std::rc::Rc;
 use rustix::fs::OFlags;
 
 use super::errors::{disk_error, final_error};
-use super::files::{Backend, Buffer, DirectoryHandle, DiskFile, padded};
+use super::files::{Backend, DirectoryHandle, DiskFile, padded};
 use super::host::Lane;
 use super::snapshots::SnapshotDirectory;
 use super::zeros::Zeroing;
+use crate::buffer::Buffer;
 use crate::config::ValidConfig;
 use crate::directory::checks::{DSYNC, OpenError, io_error};
 use crate::directory::opening::OnProgress;
@@ -175,7 +176,7 @@ impl LogDirectory {
         offset: u64,
         buffer: Rc<Buffer>,
         length: usize,
-    ) -> Result<Done<Buffer>, DiskError> {
+    ) -> Result<Done, DiskError> {
         self.logged.set(self.logged.get() + length as u64);
         let handle = self.segment(file);
         let Buffer::Write(bytes) = &*buffer else { unreachable!("the WAL writes buffers it allocated") };
@@ -187,12 +188,7 @@ impl LogDirectory {
         Ok(Done::Written)
     }
 
-    pub(crate) async fn read_blocks(
-        &self,
-        file: FileNumber,
-        offset: u64,
-        length: usize,
-    ) -> Result<Done<Buffer>, DiskError> {
+    pub(crate) async fn read_blocks(&self, file: FileNumber, offset: u64, length: usize) -> Result<Done, DiskError> {
         self.segment(file).read(offset, length).await.map(Done::Read).map_err(|error| disk_error("read", file, error))
     }
 }

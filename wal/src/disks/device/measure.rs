@@ -63,7 +63,6 @@ pub async fn measure(
 ///
 /// # Errors
 /// The file system cannot hold a log, or has no space.
-#[doc(hidden)]
 pub async fn measure_with(
     host: Option<&'static dyn DiskHost>,
     directory: &Path,

@@ -35,20 +35,18 @@ use self::errors::disk_error;
 use self::files::Backend;
 use self::log_directory::LogDirectory;
 use self::snapshots::SnapshotDirectory;
+use crate::buffer::Buffer;
 use crate::config::ValidConfig;
 use crate::directory::checks::{io_error, lock};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, Ticket};
 use crate::format::record::{RecordError, RecordView};
 use crate::recovery::Recovered;
 
-pub use self::files::{Buffer, DmaBuffer};
-#[doc(hidden)]
+pub use self::files::DmaBuffer;
 pub use self::host::{DiskHost, Lane};
 pub use self::log_directory::FlushMethod;
-#[doc(hidden)]
 pub use self::measure::measure_with;
 pub use self::measure::{Measured, measure};
-#[doc(hidden)]
 pub use self::opening::FirstSegments;
 pub use crate::directory::checks::{OpenError, check_direct_io, is_polled};
 pub use crate::directory::mounts::file_system_of;
@@ -59,7 +57,7 @@ pub use crate::directory::opening::OnProgress;
 pub struct DiskCompletions(Rc<Queue>);
 
 struct Queue {
-    ended: RefCell<VecDeque<DiskCompletion<Buffer>>>,
+    ended: RefCell<VecDeque<DiskCompletion>>,
     notify: Box<dyn Fn()>,
     host: Option<&'static dyn DiskHost>,
 }
@@ -71,14 +69,13 @@ impl DiskCompletions {
     }
 
     /// Like [`Self::new`], for a disk whose tasks and writes are run by `host`.
-    #[doc(hidden)]
     pub fn of_host(notify: impl Fn() + 'static, host: &'static dyn DiskHost) -> Self {
         Self(Rc::new(Queue { ended: RefCell::default(), notify: Box::new(notify), host: Some(host) }))
     }
 
     /// Takes the next completion.
     #[must_use]
-    pub fn pop(&self) -> Option<DiskCompletion<Buffer>> {
+    pub fn pop(&self) -> Option<DiskCompletion> {
         self.0.ended.borrow_mut().pop_front()
     }
 
@@ -87,7 +84,7 @@ impl DiskCompletions {
         &self,
         ticket: Ticket,
         uses_glommio: bool,
-        operation: impl Future<Output = Result<Done<Buffer>, DiskError>> + 'static,
+        operation: impl Future<Output = Result<Done, DiskError>> + 'static,
     ) {
         let queue = Rc::clone(&self.0);
         let task = async move {
@@ -136,7 +133,6 @@ pub async fn open(
 ///
 /// # Errors
 /// The WAL cannot be used.
-#[doc(hidden)]
 pub async fn open_with(
     first_segments: FirstSegments,
     directory: &Path,
@@ -227,23 +223,11 @@ impl GlommioDisk {
 }
 
 impl Disk for GlommioDisk {
-    type Buffer = Buffer;
-
     fn allocate(&mut self, bytes: usize) -> Buffer {
         Buffer::Write(Rc::new(allocate_dma_buffer_global(bytes)))
     }
 
-    fn bytes_mut(buffer: &mut Buffer) -> &mut [u8] {
-        let Buffer::Write(bytes) = buffer else { unreachable!("the WAL fills buffers it allocated") };
-        Rc::get_mut(bytes).expect("a buffer in flight is not written to").as_bytes_mut()
-    }
-
-    fn trim(buffer: &mut Buffer, bytes: usize) {
-        let Buffer::Write(memory) = buffer else { unreachable!("the WAL trims buffers it allocated") };
-        Rc::get_mut(memory).expect("a buffer in flight is not trimmed").trim_to_size(bytes);
-    }
-
-    fn submit(&mut self, operation: DiskOperation<Buffer>) {
+    fn submit(&mut self, operation: DiskOperation) {
         let dir = Rc::clone(&self.dir);
         if let DiskOperation::Write { ticket, file, offset, buffer, length } = operation {
             let uses_glommio = dir.backend.host_of(Lane::Log).is_none();

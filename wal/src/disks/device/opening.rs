@@ -123,7 +123,7 @@ impl LogDirectory {
                     let flushed = self.segment(file).flush(Lane::Background).await;
                     flushed.map_err(io_error("flush", &self.segment_path(file)))?;
                 }
-                OpenStep::FlushFolder => self.handle.sync().await.map_err(io_error("flush", &self.path))?,
+                OpenStep::FlushDirectory => self.handle.sync().await.map_err(io_error("flush", &self.path))?,
             }
             on_progress(OpenProgress::Step);
         }

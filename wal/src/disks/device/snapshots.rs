@@ -18,8 +18,9 @@ use ::glommio::sync::{Permit, Semaphore};
 use rustix::fs::OFlags;
 
 use super::errors::disk_error;
-use super::files::{Backend, Buffer, DirectoryHandle, DiskFile};
+use super::files::{Backend, DirectoryHandle, DiskFile};
 use super::host::Lane;
+use crate::buffer::Buffer;
 use crate::directory::checks::{self, OpenError, io_error};
 use crate::directory::opening::{OnProgress, OpenProgress};
 use crate::disk::{DiskError, FileName};

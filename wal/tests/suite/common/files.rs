@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use ringraft_wal::glommio::{Buffer, FlushMethod, GlommioDisk, OpenError, Opened};
+use ringraft_wal::glommio::{FlushMethod, GlommioDisk, OpenError, Opened};
 use ringraft_wal::{DiskCompletion, ValidConfig, WalConfig};
 
 pub(crate) use super::host::run;
@@ -65,7 +65,7 @@ pub(crate) async fn open(directory: &Path, config: &ValidConfig) -> Result<Opene
     ringraft_wal::glommio::open(directory, config, FlushMethod::Fdatasync, queue(|| {}), &|_| {}).await
 }
 
-pub(crate) async fn next_completion(disk: &GlommioDisk) -> DiskCompletion<Buffer> {
+pub(crate) async fn next_completion(disk: &GlommioDisk) -> DiskCompletion {
     loop {
         if let Some(completion) = disk.completions().pop() {
             return completion;

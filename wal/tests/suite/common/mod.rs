@@ -66,7 +66,7 @@ pub(crate) fn mark(group: u32, index: u64, replaces_log: bool) -> SnapshotMark {
 }
 
 /// The reads among the completions.
-pub(crate) fn reads_of<B>(completed: Vec<Completed<B>>) -> Vec<ReadDone> {
+pub(crate) fn reads_of(completed: Vec<Completed>) -> Vec<ReadDone> {
     let read = |completed| match completed {
         Completed::Reads(reads) => reads,
         Completed::Snapshot(_) => Vec::new(),
@@ -78,7 +78,7 @@ pub(crate) fn reads_of<B>(completed: Vec<Completed<B>>) -> Vec<ReadDone> {
 pub(crate) struct Log {
     pub(crate) config: ValidConfig,
     pub(crate) disk: MemDisk,
-    pub(crate) wal: Wal<MemDisk>,
+    pub(crate) wal: Wal,
     pub(crate) durables: Vec<Durable>,
     /// Every submitted batch, if the test records them.
     pub(crate) written: Option<Vec<written::Written>>,

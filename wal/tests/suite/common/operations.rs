@@ -1,13 +1,12 @@
 //! Lets a test look at the pending disk operations of a [`Log`], and complete or fail them one by one.
 
 use ringraft_wal::batch::BatchHeader;
-use ringraft_wal::mem::MemBuffer;
 use ringraft_wal::{Completed, DiskError, DiskOperation, FileNumber, WalConfig, WalError};
 
 use super::{Log, identity};
 
 /// What `Wal::complete` returns.
-pub(crate) type CompleteResult = Result<Option<Completed<MemBuffer>>, WalError>;
+pub(crate) type CompleteResult = Result<Option<Completed>, WalError>;
 
 pub(crate) fn io_error() -> DiskError {
     DiskError::Io { operation: "flush", file: FileNumber(0).into(), errno: 5, message: String::from("EIO") }
@@ -62,7 +61,7 @@ impl Log {
 
     /// The file and the header of each pending batch.
     pub(crate) fn pending_batches(&self) -> Vec<(u32, BatchHeader)> {
-        let batch = |operation: &DiskOperation<MemBuffer>| match operation {
+        let batch = |operation: &DiskOperation| match operation {
             DiskOperation::Write { file, buffer, .. } => {
                 Some((file.0, BatchHeader::decode((**buffer).as_ref()).unwrap()))
             }
@@ -73,7 +72,7 @@ impl Log {
 
     /// The numbers of the segment files that are being created.
     pub(crate) fn pending_files(&self) -> Vec<u32> {
-        let file = |operation: &DiskOperation<MemBuffer>| match operation {
+        let file = |operation: &DiskOperation| match operation {
             DiskOperation::CreateSegment { file, .. } => Some(file.0),
             _ => None,
         };

@@ -1,9 +1,9 @@
 //! Records the bytes of the batches that a log submits to the disk.
 
 use ringraft_wal::batch::{BatchHeader, HEADER_BYTES};
-use ringraft_wal::mem::{MemBuffer, MemDisk};
+use ringraft_wal::mem::MemDisk;
 use ringraft_wal::record::{self, RecordKind, RecordView};
-use ringraft_wal::{Beginning, DiskOperation, FileNumber, Ticket};
+use ringraft_wal::{Beginning, Buffer, DiskOperation, FileNumber, Ticket};
 
 use super::{Model, mark};
 
@@ -25,7 +25,7 @@ pub(crate) fn watch(disk: &MemDisk, durable: u64, written: &mut Vec<Written>) {
     let last = written.last().map_or(Ticket(0), |last| last.ticket);
     for operation in disk.pending().iter().filter(|operation| operation.ticket() > last) {
         if let DiskOperation::Write { ticket, file, offset, buffer, length } = operation {
-            let buffer: &MemBuffer = buffer;
+            let buffer: &Buffer = buffer;
             assert_eq!(buffer.as_ref().len(), *length, "a buffer is as long as what is written of it");
             let found = BatchHeader::decode(&disk.files()[file]).ok().map(|header| header.segment_id);
             let (ticket, file, offset, bytes) = (*ticket, *file, *offset, buffer.as_ref().to_vec());

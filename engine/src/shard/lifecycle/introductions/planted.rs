@@ -3,7 +3,7 @@
 #[path = "rules.rs"]
 mod sound;
 
-use ringraft_mutants::internal::{Mutant, is_active};
+use ringraft_mutants::{Mutant, is_active};
 use ringraft_net::wire::Introduction;
 
 use super::{Introductions, Met};

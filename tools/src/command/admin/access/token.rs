@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use ringraft_access::{Document, KnownToken, NAME_RULE, is_name};
 use ringraft_net::text;
-use ringraft_net::tls::Token;
+use ringraft_net::tls::{Token, read_chain};
 use ringraft_tools::admin::MayBeMade;
 use ringraft_tools::authority::write;
 use ringraft_tools::credentials::{self, Credentials};
@@ -109,14 +109,11 @@ impl SetToken {
         fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
         let (path, authorities) = (dir.join(format!("{}.json", self.user)), dir.join("authority.pem"));
         ensure!(!path.exists(), "{} exists already: choose another directory", path.display());
-        let read = |path: &Path| {
-            let bytes = fs::File::open(path).and_then(|file| text::bytes(file, text::FILE_BYTES_MAX));
-            bytes.map(|bytes| text::ascii(&bytes)).with_context(|| format!("cannot read {}", path.display()))
-        };
-        let text = read(&own.authorities)?;
+        let text = text::read(&own.authorities, text::FILE_BYTES_MAX)
+            .with_context(|| format!("cannot read {}", own.authorities.display()))?;
         if authorities.exists() {
             ensure!(
-                read(&authorities)? == text,
+                read_chain(&authorities)? == read_chain(&own.authorities)?,
                 "{} belongs to another cluster: choose another directory",
                 authorities.display()
             );

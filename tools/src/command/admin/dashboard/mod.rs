@@ -115,7 +115,7 @@ fn observe(endpoints: Vec<String>, mut addresses: Vec<String>, interval: Duratio
         let (started, mut members) = (Instant::now(), Vec::new());
         loop {
             let status = if let Ok(mut topology) = admin::welcome(&endpoints) {
-                let status = ringraft_tools::resharding::status(&mut topology);
+                let status = ringraft_tools::resharding::report(&mut topology);
                 members = topology.nodes.iter().map(|node| node.node).collect();
                 addresses = topology.nodes.into_iter().flat_map(|node| node.addresses).collect();
                 status

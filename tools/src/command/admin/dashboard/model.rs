@@ -5,9 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_net::FollowerView;
-use ringraft_net::internal::{LatencyTotals, ShardReport};
-use ringraft_tools::status::{ClusterStatus, GroupStatus, ShardStatus};
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::{FollowerReport, LatencyTotals, ReplicaReport, ShardReport};
 
 /// One sample of the cluster's status.
 #[derive(Clone, Debug)]
@@ -15,7 +14,7 @@ pub(super) struct StatusSample {
     /// The time since the dashboard started.
     pub(super) at: Duration,
     /// The status of every shard.
-    pub(super) status: ClusterStatus,
+    pub(super) status: ClusterReport,
     /// The nodes of the cluster, whether they answer or not.
     pub(super) members: Vec<u64>,
 }
@@ -83,7 +82,7 @@ impl Model {
     /// Computes the model from the sample `now`, with rates since the sample `before`.
     pub(super) fn new(before: Option<&StatusSample>, now: &StatusSample) -> Self {
         let status = &now.status;
-        let mut shards: BTreeMap<u64, Vec<&ShardStatus>> = now.members.iter().map(|node| (*node, Vec::new())).collect();
+        let mut shards: BTreeMap<u64, Vec<&ShardReport>> = now.members.iter().map(|node| (*node, Vec::new())).collect();
         for shard in &status.shards {
             shards.entry(shard.node).or_default().push(shard);
         }
@@ -95,7 +94,7 @@ impl Model {
                 node_row(*node, shards, leads, before, now.at)
             })
             .collect();
-        let mut groups: BTreeMap<u32, Vec<(u64, &GroupStatus)>> = BTreeMap::new();
+        let mut groups: BTreeMap<u32, Vec<(u64, &ReplicaReport)>> = BTreeMap::new();
         for shard in &status.shards {
             shard.groups.iter().for_each(|group| groups.entry(group.group).or_default().push((shard.node, group)));
         }
@@ -108,67 +107,66 @@ impl Model {
     }
 }
 
-fn node_row(node: u64, shards: &[&ShardStatus], leads: usize, before: Option<&StatusSample>, at: Duration) -> NodeRow {
-    let reports: Vec<ShardReport> = shards.iter().map(|shard| shard.report()).collect();
-    let difference = |count: &dyn Fn(&ShardReport) -> Option<u64>| {
+fn node_row(node: u64, shards: &[&ShardReport], leads: usize, before: Option<&StatusSample>, at: Duration) -> NodeRow {
+    let difference = |count: &dyn Fn(&ShardReport) -> u64| {
         let before = before.filter(|_| !shards.is_empty())?;
         let of_shard = |shard: &ShardReport| {
             let same = before.status.shards.iter().find(|old| (old.node, old.shard) == (shard.node, shard.shard))?;
-            count(shard)?.checked_sub(count(&same.report())?) // a count that decreased means that the node restarted
+            count(shard).checked_sub(count(same)) // a count that decreased means that the node restarted
         };
-        reports.iter().map(of_shard).sum::<Option<u64>>()
+        shards.iter().copied().map(of_shard).sum::<Option<u64>>()
     };
     let rate = |count: fn(&ShardReport) -> u64| {
         let seconds = at.checked_sub(before?.at)?.as_secs_f64();
-        (seconds > 0.0).then_some(difference(&|shard| Some(count(shard)))? as f64 / seconds)
+        (seconds > 0.0).then_some(difference(&count)? as f64 / seconds)
     };
-    let latency = |of: fn(&ShardReport) -> Option<LatencyTotals>| {
-        let (sum_us, count) =
-            (difference(&|shard| Some(of(shard)?.sum_us)), difference(&|shard| Some(of(shard)?.count)));
+    let latency = |of: fn(&ShardReport) -> LatencyTotals| {
+        let sum_us = difference(&|shard| of(shard).sum_us);
+        let count = difference(&|shard| of(shard).count);
         let mean_us = count.filter(|count| *count > 0).and_then(|count| Some(sum_us? as f64 / count as f64));
-        LatencyFigures { mean_us, max_us: reports.iter().filter_map(of).map(|totals| totals.max_us).max() }
+        LatencyFigures { mean_us, max_us: shards.iter().map(|shard| of(shard).max_us).max() }
     };
     let disk = if shards.is_empty() {
         "-"
-    } else if reports.iter().any(|shard| shard.disk_stalled) {
+    } else if shards.iter().any(|shard| shard.disk_stalled) {
         "stalled"
-    } else if reports.iter().any(|shard| shard.wal.full) {
+    } else if shards.iter().any(|shard| shard.wal.full) {
         "full"
     } else {
         "ok"
     };
-    let room = reports.first().and_then(|shard| shard.room);
+    let room = shards.first().map(|shard| shard.room);
     let groups = || shards.iter().flat_map(|shard| &shard.groups);
     NodeRow {
         node,
         shards: shards.len(),
         replicas: groups().count(),
         leads,
-        clients: reports.iter().map(|shard| shard.clients).sum(),
+        clients: shards.iter().map(|shard| shard.clients).sum(),
         writes: rate(|shard| shard.counters.requests_proposed),
         reads: rate(|shard| shard.counters.reads),
         flushes: rate(|shard| shard.wal.flushes),
         bytes: rate(|shard| shard.wal.bytes_written),
         flush: latency(|shard| shard.wal.flush_latency),
         commit: latency(|shard| shard.commit_latency),
-        waiting: groups().map(|group| group.report().waiting).sum(),
+        waiting: groups().map(|group| group.waiting).sum(),
         memory_mib: room.map(|room| (room.memory_bytes >> 20, room.memory_budget_bytes >> 20)),
         disk,
     }
 }
 
-fn group_row(group: u32, replicas: &[(u64, &GroupStatus)], leader: Option<(u64, u64)>) -> GroupRow {
+fn group_row(group: u32, replicas: &[(u64, &ReplicaReport)], leader: Option<(u64, u64)>) -> GroupRow {
     let leading = replicas.iter().find(|(node, _)| leader.is_some_and(|(leader, _)| leader == *node));
     let newest = leading.or_else(|| replicas.iter().max_by_key(|(_, replica)| replica.commit_index));
-    let of_newest = |field: fn(&GroupStatus) -> u64| newest.map_or(0, |(_, replica)| field(replica));
-    let role = |replica: &GroupStatus| match replica.role.as_str() {
+    let of_newest = |field: fn(&ReplicaReport) -> u64| newest.map_or(0, |(_, replica)| field(replica));
+    let role = |replica: &ReplicaReport| match replica.role.as_str() {
         "leader" => 'L',
         "candidate" => 'C',
         "pre_candidate" => 'P',
         _ => 'F',
     };
-    let report = leading.map(|(_, leader)| leader.report()).unwrap_or_default();
-    let lag = |&FollowerView { node, match_index, .. }| {
+    let report = leading.map(|(_, leader)| (*leader).clone()).unwrap_or_default();
+    let lag = |&FollowerReport { node, match_index, .. }| {
         (node, (match_index > 0).then(|| report.last_index.saturating_sub(match_index)))
     };
     GroupRow {
@@ -214,12 +212,14 @@ pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
         })
     };
     let shards = [shard(1, "leader", 100, writes), shard(2, "follower", 99, 0), shard(3, "follower", 88, 0)];
-    let unreachable =
-        vec![ringraft_tools::status::Unreachable { address: "10.0.0.4:7100".to_owned(), error: "refused".to_owned() }];
+    let unreachable = vec![ringraft_engine::cluster_health::Unreachable {
+        address: "10.0.0.4:7100".to_owned(),
+        error: "refused".to_owned(),
+    }];
     let shards = shards.into_iter().map(|shard| serde_json::from_value(shard).expect("a status")).collect();
     StatusSample {
         at: Duration::from_secs(seconds),
-        status: ClusterStatus { shards, unreachable },
+        status: ClusterReport { shards, unreachable },
         members: vec![1, 2, 3, 4],
     }
 }
@@ -261,7 +261,7 @@ mod tests {
     #[test]
     fn a_follower_that_has_not_answered_its_leader_has_no_known_lag() {
         let mut now = sample(1, 1);
-        now.status.shards[0].groups[0].rest.get_mut("followers").unwrap()[1]["match_index"] = 0.into();
+        now.status.shards[0].groups[0].followers[1].match_index = 0;
         assert_eq!(Model::new(None, &now).groups[0].lags, [(2, Some(0)), (3, None)]);
     }
 

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_engine::internal::ClusterReport;
+use ringraft_engine::cluster_health::{ClusterReport, Unreachable};
 use ringraft_engine::topology::{Placement, Topology};
-use ringraft_net::internal::ShardReport;
+use ringraft_net::status_report::ShardReport;
 use ringraft_raft::{GroupId, NodeId};
 
 /// What some groups take on a node.
@@ -20,11 +20,6 @@ struct Size {
 
 /// The first reason why the cluster of `topology` must not get this factor, with the remedy.
 pub(super) fn first(topology: &Topology, factor: u32, report: &ClusterReport) -> Option<String> {
-    // Only a release that can change the factor reports its placement. An older leader would not understand the request.
-    if let Some(old) = report.shards.iter().find(|shard| shard.placement.is_none()) {
-        return Some(format!("node {} runs an older release, which cannot follow: upgrade all nodes first", old.node));
-    }
-
     let changed = match topology.with_replication_factor(factor) {
         Ok(changed) => changed?,
         Err(error) => return Some(error.to_string()),
@@ -35,7 +30,7 @@ pub(super) fn first(topology: &Topology, factor: u32, report: &ClusterReport) ->
 
     // A node that is leaving gets no group, and may be dead.
     let staying = || topology.nodes().iter().filter(|node| node.is_placeable());
-    for (address, error) in &report.silent {
+    for Unreachable { address, error } in &report.unreachable {
         if let Some(node) = staying().find(|node| node.addresses.contains(address)) {
             let id = node.id.0;
             return Some(format!("node {id} does not answer, so its room is not known: start or remove it ({error})"));
@@ -55,8 +50,7 @@ pub(super) fn first(topology: &Topology, factor: u32, report: &ClusterReport) ->
 
 /// The setting `placement` of all nodes; `None` if they disagree.
 fn agreed_placement(report: &ClusterReport) -> Option<Placement> {
-    let is_of_all =
-        |placement: &Placement| report.shards.iter().all(|shard| shard.placement.as_deref() == Some(placement.name()));
+    let is_of_all = |placement: &Placement| report.shards.iter().all(|shard| shard.placement == placement.name());
     [Placement::Ring, Placement::Even].into_iter().find(is_of_all)
 }
 
@@ -89,7 +83,7 @@ fn shortage(node: NodeId, planned: &Topology, sizes: &BTreeMap<u32, Size>, repor
     }
 
     // Each shard reports the free memory of the whole node, but only its own part of the free space.
-    let rooms = || shards.iter().filter_map(|shard| shard.room);
+    let rooms = || shards.iter().map(|shard| shard.room);
     let free_memory_bytes = rooms().filter_map(|room| room.memory_room_bytes).min();
     let free_disk_bytes = rooms().filter_map(|room| room.disk_room_bytes).reduce(u64::saturating_add);
 
@@ -107,7 +101,7 @@ fn shortage(node: NodeId, planned: &Topology, sizes: &BTreeMap<u32, Size>, repor
 
 #[cfg(test)]
 mod tests {
-    use ringraft_net::internal::{ReplicaReport, RoomReport};
+    use ringraft_net::status_report::{ReplicaReport, RoomReport};
 
     use super::*;
 
@@ -125,13 +119,13 @@ mod tests {
             ShardReport {
                 node,
                 groups: held.map(replica).collect(),
-                placement: Some(String::from("even")),
-                room: Some(RoomReport { memory_room_bytes, disk_room_bytes, ..RoomReport::default() }),
+                placement: String::from("even"),
+                room: RoomReport { memory_room_bytes, disk_room_bytes, ..RoomReport::default() },
                 ..ShardReport::default()
             }
         };
         let shards = (1..=5).map(shard).collect();
-        (topology, ClusterReport { shards, silent: Vec::new() })
+        (topology, ClusterReport { shards, unreachable: Vec::new() })
     }
 
     #[test]
@@ -139,8 +133,8 @@ mod tests {
         let (topology, mut report) = cluster();
         assert_eq!(first(&topology, 5, &report), None, "it just fits");
 
-        report.shards[1].room.as_mut().unwrap().memory_room_bytes = Some(199 * MIB);
-        report.shards[3].room.as_mut().unwrap().disk_room_bytes = Some(99 * MIB);
+        report.shards[1].room.memory_room_bytes = Some(199 * MIB);
+        report.shards[3].room.disk_room_bytes = Some(99 * MIB);
         let refusal = first(&topology, 5, &report).unwrap();
         assert!(refusal.contains("node 2 needs 200 MiB more of memory, and has room for 199; node 4"), "{refusal}");
         assert!(refusal.contains("node 4 needs 100 MiB more of disk space, and has room for 99. "), "{refusal}");
@@ -153,11 +147,8 @@ mod tests {
         assert!(first(&topology, 6, &report).unwrap().contains("6 replicas need 6 nodes"));
 
         report.shards.pop();
-        report.silent.push((String::from("h5:1"), String::from("refused")));
+        report.unreachable.push(Unreachable { address: String::from("h5:1"), error: String::from("refused") });
         assert!(first(&topology, 5, &report).unwrap().starts_with("node 5 does not answer"));
         assert_eq!(first(&topology, 2, &report), None);
-
-        report.shards[2].placement = None;
-        assert!(first(&topology, 2, &report).unwrap().starts_with("node 3 runs an older release"));
     }
 }

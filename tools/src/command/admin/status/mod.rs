@@ -22,12 +22,11 @@ use std::io::{self, IsTerminal};
 
 use anyhow::Result;
 use clap::Args;
-use ringraft_engine::internal::ClusterReport;
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_net::wire::Topology;
-use ringraft_tools::admin;
 use ringraft_tools::greeting::SeveralClusters;
 use ringraft_tools::resharding::{self, Resharding};
-use ringraft_tools::status::{self, ClusterStatus};
+use ringraft_tools::{admin, status};
 use serde::Serialize;
 
 pub(crate) use self::roster::Roster;
@@ -110,7 +109,7 @@ pub(crate) fn run(arguments: &Status) -> Result<CommandOutcome> {
 }
 
 /// Asks every shard that the cluster knows, and the given addresses too: a node may have moved, or belong to another cluster.
-fn observe(target: &ClusterArgs) -> Result<(ClusterStatus, Roster)> {
+fn observe(target: &ClusterArgs) -> Result<(ClusterReport, Roster)> {
     if target.dir.is_some() {
         return Ok((settled_status(&target.all_addresses()?, target.timeout()), Roster::of(target)?));
     }
@@ -126,12 +125,11 @@ fn observe(target: &ClusterArgs) -> Result<(ClusterStatus, Roster)> {
     };
     let mut status = poll_until_settled(target.timeout(), || {
         let status = ask(&topology);
-        let reports: Vec<_> = status.reports().collect();
-        if resharding::correct(&mut topology, &reports) { ask(&topology) } else { status }
+        if resharding::correct(&mut topology, &status.shards) { ask(&topology) } else { status }
     });
     let roster = Roster::from(topology);
     let nodes = &roster.nodes;
-    status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.report().cluster_id)); // two names of one address
+    status.shards.dedup_by_key(|shard| (shard.node, shard.shard, shard.cluster_id.clone())); // two names of one address
     if status.clusters().len() > 1 {
         return Ok((status, roster)); // the same id is another node there
     }
@@ -158,16 +156,15 @@ fn observe(target: &ClusterArgs) -> Result<(ClusterStatus, Roster)> {
 }
 
 /// Prints a status. The exit code says whether the cluster is healthy.
-pub(crate) fn print(status: &ClusterStatus, roster: &Roster, view: ViewArgs, as_json: bool) -> Result<CommandOutcome> {
+pub(crate) fn print(status: &ClusterReport, roster: &Roster, view: ViewArgs, as_json: bool) -> Result<CommandOutcome> {
     if as_json {
         return print_json(status, roster);
     }
-    let report = status.report();
-    println!("{}", text(status, &report, roster, view.view(io::stdout().is_terminal())));
+    println!("{}", text(status, roster, view.view(io::stdout().is_terminal())));
 
     // A terminal shows standard error too, and the verdict must be its last line.
-    warn(&report);
-    println!("{}", verdict(status, &report, &roster.topology()));
+    warn(status);
+    println!("{}", verdict(status, &roster.topology()));
     Ok(CommandOutcome::of(is_whole(status)))
 }
 
@@ -175,36 +172,35 @@ pub(crate) fn print(status: &ClusterStatus, roster: &Roster, view: ViewArgs, as_
 #[derive(Serialize)]
 struct JudgedStatus<'a> {
     #[serde(flatten)]
-    status: &'a ClusterStatus,
+    status: &'a ClusterReport,
     /// How many further nodes may fail; `None` if a group has no majority now.
     failures_survived: Option<u32>,
     verdict: String,
 }
 
 /// Like [`print()`], as JSON.
-pub(crate) fn print_json(status: &ClusterStatus, roster: &Roster) -> Result<CommandOutcome> {
-    let report = status.report();
+pub(crate) fn print_json(status: &ClusterReport, roster: &Roster) -> Result<CommandOutcome> {
     let topology = roster.topology();
     let judged = JudgedStatus {
         status,
-        failures_survived: report.failures_survived(&topology),
-        verdict: verdict(status, &report, &topology),
+        failures_survived: status.failures_survived(&topology),
+        verdict: verdict(status, &topology),
     };
     println!("{}", serde_json::to_string_pretty(&judged)?);
 
-    warn(&report);
+    warn(status);
     Ok(CommandOutcome::of(is_whole(status)))
 }
 
-/// All lines above the verdict. `report` is that of `status`.
-fn text(status: &ClusterStatus, report: &ClusterReport, roster: &Roster, view: View) -> String {
+/// All lines above the verdict.
+fn text(status: &ClusterReport, roster: &Roster, view: View) -> String {
     let mut lines = Vec::new();
     if view != View::Nodes {
         lines.push(tables::replicas(status).to_string());
     }
     if view == View::ForScripts {
         lines.extend(notes::lines(status, Troubles::one_by_one(status)));
-        lines.extend(prospects(report, roster));
+        lines.extend(prospects(status, roster));
         return lines.join("\n");
     }
 
@@ -212,14 +208,14 @@ fn text(status: &ClusterStatus, report: &ClusterReport, roster: &Roster, view: V
     if view == View::ReplicasAndNodes {
         lines.push(String::new());
     }
-    lines.push(tables::nodes(report, roster).to_string());
+    lines.push(tables::nodes(status, roster).to_string());
 
     let hint = if view == View::Nodes { "; `ringraft status --groups` shows every replica" } else { "" };
     let led = status.leaders().range(..roster.groups).count();
     lines.push(format!("{led} of {} group(s) have a leader{hint}", roster.groups));
 
-    lines.extend(notes::lines(status, Troubles::summed_up(status, report, roster)));
-    lines.extend(prospects(report, roster));
+    lines.extend(notes::lines(status, Troubles::summed_up(status, roster)));
+    lines.extend(prospects(status, roster));
     lines.join("\n")
 }
 
@@ -237,7 +233,7 @@ fn warn(report: &ClusterReport) {
 }
 
 /// Whether every group is led, every shard answers, and no node needs an operator.
-pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
+pub(crate) fn is_whole(status: &ClusterReport) -> bool {
     status.unreachable.is_empty()
         && status.clusters().len() <= 1
         && status.doubled_nodes().is_empty()
@@ -245,7 +241,7 @@ pub(crate) fn is_whole(status: &ClusterStatus) -> bool {
         && status.full_nodes().is_empty()
         && status.nodes_where(|shard| shard.needs_operator).is_empty()
         && status.groups_short_of_voters().is_empty()
-        && Resharding::of(&status.report()).is_none_or(|change| !change.has_ended)
+        && Resharding::of(status).is_none_or(|change| !change.has_ended)
         && status.shards.iter().any(|shard| !shard.groups.is_empty())
         && leaderless_groups(status).is_empty()
 }

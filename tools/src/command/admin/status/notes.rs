@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::resharding::Resharding;
-use ringraft_tools::status::ClusterStatus;
 
 use super::troubles::{Troubles, named};
 use crate::command::admin::tls;
 
 /// All lines. Scripts parse them, so their order and their words stay.
-pub(super) fn lines(status: &ClusterStatus, troubles: Troubles) -> Vec<String> {
+pub(super) fn lines(status: &ClusterReport, troubles: Troubles) -> Vec<String> {
     let mut lines: Vec<String> = spaces(status).collect();
     lines.extend(troubles.silent);
     lines.extend(troubles.groups);
@@ -49,7 +49,7 @@ pub(super) fn lines(status: &ClusterStatus, troubles: Troubles) -> Vec<String> {
     for node in status.joining_nodes() {
         lines.push(format!("node {node} is still joining"));
     }
-    lines.extend(Resharding::of(&status.report()).map(|change| change.to_string()));
+    lines.extend(Resharding::of(status).map(|change| change.to_string()));
 
     // Risks for the data.
     lines.extend(zone_risks(status));
@@ -73,12 +73,12 @@ pub(super) fn lines(status: &ClusterStatus, troubles: Troubles) -> Vec<String> {
 }
 
 /// A line for each node that reports its memory: how much it uses, and how much the data may still grow.
-fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
+fn spaces(status: &ClusterReport) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
-        let room = shards[0].report().room?;
+        let room = shards[0].room;
         let [used, budget, space] =
             [room.memory_bytes, room.memory_budget_bytes, room.memory_room_bytes?].map(|bytes| bytes >> 20);
-        let disk = shards.iter().map(|shard| shard.report().room?.disk_room_bytes).sum::<Option<u64>>();
+        let disk = shards.iter().map(|shard| shard.room.disk_room_bytes).sum::<Option<u64>>();
         let disk = disk.map(|bytes| format!(", and by {} MiB on the disk", bytes >> 20)).unwrap_or_default();
         let node = shards[0].node;
         Some(format!("node {node} uses {used} of {budget} MiB of memory; data can grow by {space} MiB there{disk}"))
@@ -86,9 +86,9 @@ fn spaces(status: &ClusterStatus) -> impl Iterator<Item = String> {
 }
 
 /// A line for each node that an operator has pinned as the leader of some groups.
-fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
+fn pins(status: &ClusterReport) -> impl Iterator<Item = String> {
     status.shards.chunk_by(|one, other| one.node == other.node).filter_map(|shards| {
-        let groups: Vec<u32> = shards.iter().flat_map(|shard| shard.report().pinned_groups).collect();
+        let groups: Vec<u32> = shards.iter().flat_map(|shard| &shard.pinned_groups).copied().collect();
         let node = shards[0].node;
         (!groups.is_empty()).then(|| {
             let groups = named(&groups);
@@ -98,16 +98,16 @@ fn pins(status: &ClusterStatus) -> impl Iterator<Item = String> {
 }
 
 /// A line for each zone whose loss would stop groups, by the newest topology.
-fn zone_risks(status: &ClusterStatus) -> impl Iterator<Item = String> {
-    let newest = status.reports().filter(|shard| shard.shard == 0).max_by_key(|shard| shard.topology_epoch);
-    newest.into_iter().flat_map(|shard| shard.stopped_by_zones).map(|(zone, groups)| {
+fn zone_risks(status: &ClusterReport) -> impl Iterator<Item = String> {
+    let newest = status.shards.iter().filter(|shard| shard.shard == 0).max_by_key(|shard| shard.topology_epoch);
+    newest.into_iter().flat_map(|shard| shard.stopped_by_zones.clone()).map(|(zone, groups)| {
         let named = named(&groups);
         format!("if zone {zone} fails, {named} would stop: a group is safe only with replicas in three zones")
     })
 }
 
 /// The warning to print if these nodes belong to different clusters.
-fn two_clusters(status: &ClusterStatus) -> Option<String> {
+fn two_clusters(status: &ClusterReport) -> Option<String> {
     let clusters = status.clusters();
     let of = |(id, nodes): (&&str, &BTreeSet<u64>)| {
         let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();

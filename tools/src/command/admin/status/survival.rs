@@ -5,23 +5,19 @@
 
 use std::path::Path;
 
-use ringraft_engine::internal::ClusterReport;
+use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::topology::CONTROL_VOTERS_MAX;
-use ringraft_net::internal::shell_word;
+use ringraft_net::excerpt::shell_word;
 use ringraft_net::wire::Topology;
 
 /// The line; `None` if a group has no majority now. With the `directory` of a local cluster, its commands name that.
 pub(crate) fn survival_line(report: &ClusterReport, topology: &Topology, directory: Option<&Path>) -> Option<String> {
     let survived = report.failures_survived(topology)?;
     let planned = report.failures_planned();
-    let subject = match report.replication_factor() {
-        Some(factor) => format!("with replication factor {factor}, the cluster"),
-        None => String::from("the cluster"),
-    };
+    let subject = format!("with replication factor {}, the cluster", report.replication_factor()?);
 
-    // More replicas are no remedy for a node that is down, or for a move that has not ended. Old releases report no plan.
-    let has_plan = report.newest_shard()?.voters_wanted > 0;
-    if has_plan && survived != planned {
+    // More replicas are no remedy for a node that is down, or for a move that has not ended.
+    if survived != planned {
         return Some(format!(
             "{subject} survives the loss of {} now, and of {} once all nodes work and no group moves",
             nodes(survived, "further "),
@@ -59,13 +55,7 @@ fn steps_to_survive(
         steps.push(format!("add {}{command}", nodes(missing, "")));
     }
 
-    // An older release does not report the factor. Three replicas are its default, so only five need a change there.
-    let factor = report.replication_factor();
-    let is_enough = factor.map_or(missing > 0 && replicas <= 3, |factor| factor >= replicas);
-    if !is_enough {
-        if report.shards.iter().any(|shard| shard.replication_factor.is_none()) {
-            steps.push(String::from("upgrade all nodes"));
-        }
+    if report.replication_factor()? < replicas {
         steps.push(format!("run `ringraft cluster replicas {replicas}{target}`"));
     }
 

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use comfy_table::Table;
-use ringraft_engine::internal::ClusterReport;
-use ringraft_net::internal::ShardReport;
-use ringraft_tools::status::ClusterStatus;
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::ShardReport;
 
 use super::roster::Roster;
 use crate::command::shared::table;
@@ -35,7 +34,7 @@ pub(super) fn nodes(report: &ClusterReport, roster: &Roster) -> Table {
 
 /// `shards` are those that have answered, and `addresses` those at which the cluster expects the node.
 fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], state: &str) -> Vec<String> {
-    // A node knows its own shards best, for example while their number changes. Older releases do not report them.
+    // A node knows its own shards best, for example while their number changes. It reports none while it is no member.
     let own = shards.first().map(|shard| shard.shard_addresses.as_slice());
     let addresses = own.filter(|own| !own.is_empty()).unwrap_or(addresses);
     let address = addresses.first().map_or("?", String::as_str);
@@ -48,7 +47,7 @@ fn node_row(node: u64, shards: &[&ShardReport], addresses: &[String], state: &st
 
     let is_complete = shards.len() >= addresses.len();
     let state = if is_complete { state } else { "partly up" };
-    let release = if first.release.is_empty() { "?" } else { &first.release };
+    let release = &first.release;
     row.extend([state, release].map(String::from));
     row.push(if is_complete { shards.len().to_string() } else { format!("{} of {}", shards.len(), addresses.len()) });
 
@@ -77,7 +76,7 @@ fn state(shards: &[&ShardReport], is_joining: bool, keeps_crashing: bool) -> &'s
 }
 
 /// A row for each replica that has answered.
-pub(super) fn replicas(status: &ClusterStatus) -> Table {
+pub(super) fn replicas(status: &ClusterReport) -> Table {
     let mut table = table::headed([
         "group",
         "node",

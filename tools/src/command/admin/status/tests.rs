@@ -1,7 +1,10 @@
 //! The views of a cluster of three nodes with 28 shards and 168 groups, healthy and in trouble.
 
+use ringraft_engine::cluster_health::Unreachable;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::NodeInfo;
-use ringraft_tools::status::{ShardStatus, Unreachable};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::*;
@@ -14,7 +17,7 @@ fn addresses(node: u64) -> Vec<String> {
 }
 
 /// Node 1 leads the even groups, and node 2 the odd ones.
-fn healthy() -> ClusterStatus {
+fn healthy() -> ClusterReport {
     let replica = |node: u64, group: u32| {
         let leader = u64::from(group % 2 + 1);
         json!({
@@ -35,11 +38,11 @@ fn healthy() -> ClusterStatus {
     serde_json::from_value(json!({ "shards": shards, "unreachable": [] })).unwrap()
 }
 
-fn shards_of(status: &mut ClusterStatus, node: u64) -> impl Iterator<Item = &mut ShardStatus> {
+fn shards_of(status: &mut ClusterReport, node: u64) -> impl Iterator<Item = &mut ShardReport> {
     status.shards.iter_mut().filter(move |shard| shard.node == node)
 }
 
-fn silence(status: &mut ClusterStatus, node: u64, shards: std::ops::Range<u16>) {
+fn silence(status: &mut ClusterReport, node: u64, shards: std::ops::Range<u16>) {
     status.shards.retain(|shard| shard.node != node || !shards.contains(&shard.shard));
     for shard in shards {
         let address = addresses(node).remove(shard.into());
@@ -48,14 +51,14 @@ fn silence(status: &mut ClusterStatus, node: u64, shards: std::ops::Range<u16>) 
 }
 
 /// Silences a node for its peers too.
-fn kill(status: &mut ClusterStatus, node: u64) {
+fn kill(status: &mut ClusterReport, node: u64) {
     silence(status, node, 0..SHARDS);
     set_on_all(status, "silent_peers", &json!([node]));
 }
 
-fn set_on_all(status: &mut ClusterStatus, key: &str, value: &Value) {
+fn set_on_all(status: &mut ClusterReport, key: &str, value: &Value) {
     for shard in &mut status.shards {
-        shard.rest.insert(key.into(), value.clone());
+        set(shard, key, value.clone());
     }
 }
 
@@ -63,13 +66,13 @@ fn roster(nodes: u64) -> Roster {
     Roster { nodes: (1..=nodes).map(|node| NodeInfo { node, addresses: addresses(node) }).collect(), groups: GROUPS }
 }
 
-fn verdict_of(status: &ClusterStatus) -> String {
-    verdict(status, &status.report(), &roster(3).topology())
+fn verdict_of(status: &ClusterReport) -> String {
+    verdict(status, &roster(3).topology())
 }
 
 /// The lines of a view, with one blank between words. The last one is left out if it says what the cluster survives.
-fn shown(status: &ClusterStatus, view: View) -> Vec<String> {
-    let text = text(status, &status.report(), &roster(3), view);
+fn shown(status: &ClusterReport, view: View) -> Vec<String> {
+    let text = text(status, &roster(3), view);
     let mut lines: Vec<String> =
         text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
     lines.pop_if(|last| last.contains("the cluster survives"));
@@ -77,8 +80,15 @@ fn shown(status: &ClusterStatus, view: View) -> Vec<String> {
 }
 
 /// The lines of the short view below the nodes and the count of leaders.
-fn troubles(status: &ClusterStatus) -> Vec<String> {
+fn troubles(status: &ClusterReport) -> Vec<String> {
     shown(status, View::Nodes).split_off(5)
+}
+
+/// Sets one key of a status, as its JSON has it.
+fn set<T: Serialize + DeserializeOwned>(status: &mut T, key: &str, value: Value) {
+    let mut json = json!(status);
+    *json.get_mut(key).expect("a key of the status") = value;
+    *status = serde_json::from_value(json).unwrap();
 }
 
 #[test]
@@ -143,8 +153,8 @@ fn only_the_groups_and_shards_in_trouble_are_named() {
     of_third[2].groups[0].serving = false;
     of_third[2].groups[1].serving = false;
     of_third[4].groups[0].last_applied = 7; // normal under load
-    of_third[9].rest.insert("disk_stalled".into(), json!(true));
-    status.shards[6].groups[0].rest.insert("outgoing".into(), json!([1, 2, 4]));
+    set(&mut *of_third[9], "disk_stalled", json!(true));
+    set(&mut status.shards[6].groups[0], "outgoing", json!([1, 2, 4]));
 
     let expected = [
         "group 6: the members are being changed",
@@ -161,11 +171,11 @@ fn a_warning_of_all_shards_takes_one_line_whatever_its_figures() {
     let mut status = healthy();
     for shard in shards_of(&mut status, 1) {
         let flush = format!("a flush takes {} ms: check the disk", 90 + shard.shard);
-        shard.rest.insert("warnings".into(), json!([flush, "the same words"]));
+        set(shard, "warnings", json!([flush, "the same words"]));
     }
     for shard in shards_of(&mut status, 2).skip(20) {
         let lag = format!("node {} has lagged in group {}", if shard.shard == 27 { 1 } else { 3 }, shard.shard);
-        shard.rest.insert("warnings".into(), json!([lag]));
+        set(shard, "warnings", json!([lag]));
     }
 
     let expected = [
@@ -184,9 +194,9 @@ fn many_different_troubles_are_counted_and_the_pressing_one_is_shown() {
     for shard in shards_of(&mut status, 2) {
         let warning = "x".repeat(usize::from(shard.shard) + 1);
         let loss = json!({ "node": 2, "group": shard.shard, "first_index": 3, "last_index": 4 });
-        shard.rest.insert("warnings".into(), json!([warning]));
-        shard.rest.insert("needs_operator".into(), json!(shard.shard == 20));
-        shard.rest.insert("losses".into(), json!([loss]));
+        set(shard, "warnings", json!([warning]));
+        set(shard, "needs_operator", json!(shard.shard == 20));
+        set(shard, "losses", json!([loss]));
     }
 
     let lines = troubles(&status);
@@ -200,8 +210,8 @@ fn many_different_troubles_are_counted_and_the_pressing_one_is_shown() {
 fn nodes_of_two_clusters_with_one_id_have_a_row_each() {
     let mut status = healthy();
     let mut other = status.shards[0].clone();
-    other.rest.insert("cluster_id".into(), json!("b"));
-    other.rest.insert("shard_addresses".into(), json!(["10.9.9.9:7100"]));
+    set(&mut other, "cluster_id", json!("b"));
+    set(&mut other, "shard_addresses", json!(["10.9.9.9:7100"]));
     status.shards.insert(1, other);
 
     let lines = shown(&status, View::Nodes);
@@ -216,7 +226,7 @@ fn the_verdict_names_the_nodes_then_the_groups_and_what_may_still_fail() {
 
     kill(&mut status, 3);
     for shard in shards_of(&mut status, 1).take(8).step_by(2) {
-        shard.groups[0].rest.insert("target".into(), json!({ "voters": [1, 2, 4] }));
+        set(&mut shard.groups[0], "target", json!({ "voters": [1, 2, 4] }));
     }
     assert_eq!(verdict_of(&status), "node 3 is down; 4 groups are moving; no further node may fail");
 
@@ -241,7 +251,7 @@ fn a_node_that_its_peers_hear_is_not_called_down() {
 #[test]
 fn the_verdict_says_why_no_node_may_fail_although_all_run() {
     let mut status = healthy();
-    status.shards[5].rest.insert("peers_connected".into(), json!([2]));
+    set(&mut status.shards[5], "peers_connected", json!([2]));
     assert_eq!(verdict_of(&status), "all 3 nodes are up; not all nodes reach each other; no further node may fail");
 
     let mut status = healthy();
@@ -264,7 +274,7 @@ fn whatever_fails_the_command_is_in_the_verdict() {
         ),
     ] {
         let mut status = healthy();
-        status.shards[0].rest.insert(key.into(), value);
+        set(&mut status.shards[0], key, value);
         assert_eq!((is_whole(&status), verdict_of(&status).as_str()), (false, expected));
     }
 }
@@ -272,9 +282,9 @@ fn whatever_fails_the_command_is_in_the_verdict() {
 #[test]
 fn crashes_and_moves_that_cannot_go_on_are_told_and_do_not_fail_the_command() {
     let mut status = healthy();
-    status.shards[0].rest.insert("outlook".into(), json!({ "groups_held_back": 5, "short_nodes": [2] }));
-    status.shards[0].rest.insert("placement".into(), json!("ring"));
-    status.shards[0].rest.insert("recent_crashes".into(), json!(4));
+    set(&mut status.shards[0], "outlook", json!({ "groups_held_back": 5, "short_nodes": [2] }));
+    set(&mut status.shards[0], "placement", json!("ring"));
+    set(&mut status.shards[0], "recent_crashes", json!(4));
 
     let expected = "node 1 keeps crashing; moves are held back, because a node is short of memory or disk space; the nodes \
                     disagree on `placement`; 1 node may fail";
@@ -291,7 +301,7 @@ fn crashes_and_moves_that_cannot_go_on_are_told_and_do_not_fail_the_command() {
 
 #[test]
 fn security_is_no_topic_while_a_node_is_down() {
-    let speaks_of_security = |status: &ClusterStatus| shown(status, View::ForScripts).concat().contains("security");
+    let speaks_of_security = |status: &ClusterReport| shown(status, View::ForScripts).concat().contains("security");
     for (tls, is_pressing) in [("require", false), ("accept", true)] {
         let mut status = healthy();
         set_on_all(&mut status, "tls", &json!(tls));
@@ -304,7 +314,7 @@ fn security_is_no_topic_while_a_node_is_down() {
 #[test]
 fn the_way_to_survive_more_failures_fits_the_cluster() {
     // Each group has the first `voters` of the nodes.
-    let line = |nodes: u64, voters: u64, factor: Option<u32>| {
+    let line = |nodes: u64, voters: u64, factor: u32| {
         let ids: Vec<u64> = (1..=voters).collect();
         let shard = |node: &u64| {
             let group = json!({ "group": 0, "serving": true, "voters": ids });
@@ -314,26 +324,25 @@ fn the_way_to_survive_more_failures_fits_the_cluster() {
             });
             serde_json::from_value(shard).unwrap()
         };
-        let report = ClusterReport { shards: ids.iter().map(shard).collect(), silent: Vec::new() };
+        let report = ClusterReport { shards: ids.iter().map(shard).collect(), unreachable: Vec::new() };
         survival_line(&report, &Roster { groups: 1, ..roster(nodes) }.topology(), None).unwrap()
     };
 
     let command = "run `ringraft cluster replicas 5`";
     assert_eq!(
-        line(5, 3, Some(3)),
+        line(5, 3, 3),
         format!(
             "with replication factor 3, the cluster survives the loss of 1 node; to survive the loss of 2 nodes, {command}"
         )
     );
-    assert!(line(3, 3, Some(3)).ends_with(&format!("2 nodes, add 2 nodes, then {command}")));
-    assert!(line(5, 3, None).ends_with(&format!("2 nodes, upgrade all nodes, then {command}")));
-    assert!(line(4, 4, Some(5)).ends_with("of 1 node; to survive the loss of 2 nodes, add 1 node"));
-    assert!(line(1, 1, Some(3)).ends_with("of no node; to survive the loss of 1 node, add 2 nodes"));
-    assert!(line(3, 1, Some(1)).ends_with("1 node, run `ringraft cluster replicas 3`"));
-    assert_eq!(line(9, 5, Some(5)), "with replication factor 5, the cluster survives the loss of 2 nodes");
+    assert!(line(3, 3, 3).ends_with(&format!("2 nodes, add 2 nodes, then {command}")));
+    assert!(line(4, 4, 5).ends_with("of 1 node; to survive the loss of 2 nodes, add 1 node"));
+    assert!(line(1, 1, 3).ends_with("of no node; to survive the loss of 1 node, add 2 nodes"));
+    assert!(line(3, 1, 1).ends_with("1 node, run `ringraft cluster replicas 3`"));
+    assert_eq!(line(9, 5, 5), "with replication factor 5, the cluster survives the loss of 2 nodes");
 
     let mut status = healthy();
     kill(&mut status, 3);
-    let degraded = survival_line(&status.report(), &roster(3).topology(), None).unwrap();
+    let degraded = survival_line(&status, &roster(3).topology(), None).unwrap();
     assert!(degraded.ends_with("of no further node now, and of 1 node once all nodes work and no group moves"));
 }

@@ -7,9 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use ringraft_engine::internal::ClusterReport;
-use ringraft_net::internal::{ReplicaReport, ShardReport};
-use ringraft_tools::status::ClusterStatus;
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::{ReplicaReport, ShardReport};
 
 use super::roster::Roster;
 
@@ -32,29 +31,29 @@ pub(super) struct Troubles {
 
 impl Troubles {
     /// For scripts: a line for each address, each text of a warning, and each loss.
-    pub(super) fn one_by_one(status: &ClusterStatus) -> Self {
+    pub(super) fn one_by_one(status: &ClusterReport) -> Self {
         Self {
             silent: status.unreachable.iter().map(|silent| format!("{}: {}", silent.address, silent.error)).collect(),
             groups: no_leader(&leaderless_groups(status), GROUPS_NAMED_MAX).into_iter().collect(),
-            warnings: status.warnings().iter().map(|(node, text)| format!("node {node}: {text}")).collect(),
+            warnings: status.node_warnings().iter().map(|(node, text)| format!("node {node}: {text}")).collect(),
             losses: status.losses(),
         }
     }
 
-    /// For a person: a line for each cause. `report` is that of `status`.
-    pub(super) fn summed_up(status: &ClusterStatus, report: &ClusterReport, roster: &Roster) -> Self {
+    /// For a person: a line for each cause.
+    pub(super) fn summed_up(status: &ClusterReport, roster: &Roster) -> Self {
         // The roster also has the groups of which no replica has answered.
         let mut groups = Vec::from_iter(no_leader(&status.groups_without_leader(roster.groups), SUMMED_NAMED_MAX));
 
         // Replicas of different clusters say nothing about each other.
         if status.clusters().len() <= 1 {
-            groups.extend(troubled_groups(report, &status.leaders()));
+            groups.extend(troubled_groups(status, &status.leaders()));
         }
 
         Self {
             silent: silent_nodes(status, roster),
             groups,
-            warnings: report.shards.chunk_by(|one, other| one.node == other.node).flat_map(warnings_of_node).collect(),
+            warnings: status.shards.chunk_by(|one, other| one.node == other.node).flat_map(warnings_of_node).collect(),
             losses: bounded(status.losses(), "losses of entries"),
         }
     }
@@ -133,7 +132,7 @@ fn wording(text: &str) -> String {
 }
 
 /// A line for each node and error, and one for each silent address that belongs to no node.
-pub(crate) fn silent_nodes(status: &ClusterStatus, roster: &Roster) -> Vec<String> {
+pub(crate) fn silent_nodes(status: &ClusterReport, roster: &Roster) -> Vec<String> {
     let mut errors: BTreeMap<&str, &str> =
         status.unreachable.iter().map(|silent| (silent.address.as_str(), silent.error.as_str())).collect();
 
@@ -188,7 +187,7 @@ fn warnings_of_node(shards: &[ShardReport]) -> Vec<String> {
 // Groups.
 
 /// The groups of which a replica has answered, but no serving leader.
-pub(super) fn leaderless_groups(status: &ClusterStatus) -> Vec<u32> {
+pub(super) fn leaderless_groups(status: &ClusterReport) -> Vec<u32> {
     let leaders = status.leaders();
     let groups: BTreeSet<u32> =
         status.shards.iter().flat_map(|shard| &shard.groups).map(|replica| replica.group).collect();

@@ -8,26 +8,25 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_engine::internal::ClusterReport;
-use ringraft_net::internal::ShardReport;
+use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::Topology;
 use ringraft_tools::resharding::Resharding;
-use ringraft_tools::status::ClusterStatus;
 
 use super::survival;
 use super::troubles::{SUMMED_NAMED_MAX, listed};
 
-/// The verdict. `report` is that of `status`.
-pub(super) fn verdict(status: &ClusterStatus, report: &ClusterReport, topology: &Topology) -> String {
+/// The verdict.
+pub(super) fn verdict(status: &ClusterReport, topology: &Topology) -> String {
     // The same id is another node in another cluster, so nothing else can be said.
     let clusters = status.clusters().len();
     if clusters > 1 {
         return format!("these nodes belong to {clusters} clusters");
     }
 
-    let mut clauses = absent_nodes(report, topology);
+    let mut clauses = absent_nodes(status, topology);
     let is_any_absent = !clauses.is_empty();
-    clauses.extend(troubled_nodes(status, report));
+    clauses.extend(troubled_nodes(status));
     if clauses.is_empty() {
         clauses.push(match topology.nodes.len() {
             1 => String::from("the node is up"),
@@ -35,17 +34,17 @@ pub(super) fn verdict(status: &ClusterStatus, report: &ClusterReport, topology: 
         });
     }
 
-    clauses.extend(has_broken_link(report).then(|| String::from("not all nodes reach each other")));
+    clauses.extend(has_broken_link(status).then(|| String::from("not all nodes reach each other")));
 
     // Without any answer, the groups may well be fine.
-    if report.shards.is_empty() {
+    if status.shards.is_empty() {
         return clauses.join("; ");
     }
-    clauses.extend(troubled_groups(status, report, topology));
-    clauses.extend(changes(report));
+    clauses.extend(troubled_groups(status, topology));
+    clauses.extend(changes(status));
 
-    if let Some(survived) = report.failures_survived(topology) {
-        let has_lost_some = is_any_absent || survived < report.failures_planned();
+    if let Some(survived) = status.failures_survived(topology) {
+        let has_lost_some = is_any_absent || survived < status.failures_planned();
         clauses.push(format!("{} may fail", survival::nodes(survived, if has_lost_some { "further " } else { "" })));
     }
     clauses.join("; ")
@@ -64,7 +63,7 @@ fn clause(noun: &str, numbers: impl IntoIterator<Item = u64>, of_one: &str, of_s
 
 /// The members that have not answered, or only with some of their shards.
 fn absent_nodes(report: &ClusterReport, topology: &Topology) -> Vec<String> {
-    let is_silent = |address: &String| report.silent.iter().any(|(silent, _)| silent == address);
+    let is_silent = |address: &String| report.unreachable.iter().any(|silent| silent.address == *address);
     let is_heard = |node: u64| report.shards.iter().any(|shard| hears(shard, node));
 
     let mut down = Vec::new();
@@ -82,7 +81,7 @@ fn absent_nodes(report: &ClusterReport, topology: &Topology) -> Vec<String> {
     }
 
     let is_of_member = |address: &String| topology.nodes.iter().any(|member| member.addresses.contains(address));
-    let has_silent_stranger = report.silent.iter().any(|(address, _)| !is_of_member(address));
+    let has_silent_stranger = report.unreachable.iter().any(|silent| !is_of_member(&silent.address));
 
     let clauses = [
         clause("node", down, "is down", "are down"),
@@ -94,15 +93,15 @@ fn absent_nodes(report: &ClusterReport, topology: &Topology) -> Vec<String> {
 }
 
 /// What is wrong with the nodes that run.
-fn troubled_nodes(status: &ClusterStatus, report: &ClusterReport) -> Vec<String> {
+fn troubled_nodes(status: &ClusterReport) -> Vec<String> {
     let nodes_where = |holds: fn(&ShardReport) -> bool| -> BTreeSet<u64> {
-        report.shards.iter().filter(|shard| holds(shard)).map(|shard| shard.node).collect()
+        status.shards.iter().filter(|shard| holds(shard)).map(|shard| shard.node).collect()
     };
-    let is_out_of_memory = |shard: &ShardReport| shard.room.is_some_and(|room| room.memory_room_bytes == Some(0));
+    let is_out_of_memory = |shard: &ShardReport| shard.room.memory_room_bytes == Some(0);
 
     let troubles = [
         (status.doubled_nodes(), "runs twice", "run twice"),
-        (report.crashing_nodes().into_keys().collect(), "keeps crashing", "keep crashing"),
+        (status.crashing_nodes().into_keys().collect(), "keeps crashing", "keep crashing"),
         (nodes_where(|shard| shard.needs_operator), "asks you to act", "ask you to act"),
         (nodes_where(|shard| shard.disk_stalled), "has a stalled disk", "have stalled disks"),
         (nodes_where(|shard| shard.wal.full), "has a full disk", "have full disks"),
@@ -134,9 +133,9 @@ fn hears(shard: &ShardReport, node: u64) -> bool {
     shard.peers_connected.contains(&node) && !shard.silent_peers.contains(&node)
 }
 
-fn troubled_groups(status: &ClusterStatus, report: &ClusterReport, topology: &Topology) -> Vec<String> {
+fn troubled_groups(status: &ClusterReport, topology: &Topology) -> Vec<String> {
     // A group without a majority has no leader either, or soon will have none.
-    let lost = report.groups_without_majority(topology);
+    let lost = status.groups_without_majority(topology);
     let mut leaderless = status.groups_without_leader(topology.groups);
     leaderless.retain(|group| lost.binary_search(group).is_err());
 

@@ -31,9 +31,6 @@ const HELD_MAX: Duration = Duration::from_secs(15);
 /// controller, and another one until it is in a plan.
 const QUIET: Duration = Duration::from_millis(2_500);
 
-/// The same if the controller has no outlook. It plans once a second, and raises the epoch whenever it starts a move.
-const QUIET_WITHOUT_OUTLOOK: Duration = Duration::from_secs(5);
-
 /// The shortest time between two lines of progress, and the longest on a terminal.
 const LINE_GAP_MIN: Duration = Duration::from_secs(1);
 const LINE_GAP_MAX: Duration = Duration::from_secs(10);
@@ -99,7 +96,6 @@ struct Poll {
     reasons: Vec<String>,
     warnings: Vec<String>,
     is_healthy: bool,
-    has_outlook: bool,
     /// The cluster waits for something that only an operator can give.
     is_held_back: bool,
     progress: Progress,
@@ -127,7 +123,6 @@ impl Poll {
             reasons: report.unsettled(&topology, &before),
             warnings: report.warnings(),
             is_healthy: report.problems(&topology, &before, None).is_empty(),
-            has_outlook: report.outlook().is_some(),
             is_held_back: report.is_held_back(),
             progress: Progress {
                 epoch: report.epoch(),
@@ -175,8 +170,7 @@ impl SettlingWatch {
         self.held_since = poll.is_held_back.then(|| self.held_since.unwrap_or(now));
         self.note_progress(poll.progress, now);
 
-        let quiet_needed = if poll.has_outlook { QUIET } else { QUIET_WITHOUT_OUTLOOK };
-        if self.quiet_since.is_some_and(|since| now >= since + quiet_needed) {
+        if self.quiet_since.is_some_and(|since| now >= since + QUIET) {
             return Some(End::Settled);
         }
 
@@ -241,7 +235,7 @@ mod tests {
     }
 
     fn quiet(epoch: u64) -> Poll {
-        Poll { has_outlook: true, progress: Progress { epoch, answering_shards: 3, copies: 0 }, ..Poll::default() }
+        Poll { progress: Progress { epoch, answering_shards: 3, copies: 0 }, ..Poll::default() }
     }
 
     fn moving(copies: u64) -> Poll {
@@ -285,8 +279,8 @@ mod tests {
     }
 
     #[test]
-    fn without_an_outlook_the_epoch_must_stay_for_several_plans() {
-        let old_leader = |second: u64| Poll { has_outlook: false, ..quiet(second.min(20) / 4) };
-        assert_eq!(end_of(None, old_leader), (End::Settled, 25));
+    fn a_new_epoch_begins_the_quiet_time_anew() {
+        let planning = |second: u64| quiet(second.min(20) / 2);
+        assert_eq!(end_of(None, planning), (End::Settled, 23));
     }
 }

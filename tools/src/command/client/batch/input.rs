@@ -16,15 +16,15 @@
 //! are cleaned up.
 
 use std::collections::VecDeque;
-use std::io::{ErrorKind, Read};
+use std::io::Read;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use ringraft_net::text::{self, LINE_BYTES_MAX, Lines};
+use ringraft_net::text::{self, Charset, LINE_BYTES_MAX, Lines};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
-use super::reading::{COMMENT, Charset, Doubts, Form, HEADER, QUOTES, Reading, quoted, trimmed};
+use super::reading::{COMMENT, Doubts, Form, HEADER, QUOTES, Reading, quoted, trimmed, with_flags};
 use crate::command::shared::bytes::put_bytes;
 
 /// How much of a line an error shows, in characters.
@@ -39,8 +39,6 @@ pub(crate) struct Item {
     pub(crate) key: Vec<u8>,
     /// The value; empty where only keys are read.
     pub(crate) value: Vec<u8>,
-    /// The number of input bytes that were read for this item.
-    pub(crate) bytes: u64,
 }
 
 /// A key and its value.
@@ -62,47 +60,52 @@ pub(crate) struct Items<R, W> {
     is_first: bool,
     /// The pairs of a JSON document that are still to be returned.
     queued: VecDeque<Pair>,
-    bytes_counted: u64,
 }
 
 impl<R: Read, W: FnMut(String)> Items<R, W> {
     /// Reads pairs, or only keys. `warn` gets a message for input that may be read differently than its author meant.
-    pub(super) fn new(source: R, reading: Reading, with_values: bool, warn: W) -> Self {
-        Self {
-            lines: reading.lines(source),
+    /// Waits for the first line, which shows how the file was saved.
+    pub(super) fn open(source: R, reading: Reading, with_values: bool, warn: W) -> Result<Self> {
+        let mut lines = Lines::open(source, reading.encoding).map_err(with_flags).context("line 1")?;
+        let first = lines.peek().context("line 1")?;
+        let is_crlf = first.ends_with(b"\r\n");
+        let is_cr = first.contains(&b'\r') && !first.ends_with(b"\n");
+
+        let converts_nothing = reading.exact && reading.encoding == Some(Charset::Bytes);
+        Ok(Self {
+            is_edited: is_crlf || is_cr || lines.is_unicode(),
+            keeps_cr: converts_nothing || !is_cr && !reading.tidy,
+            lines,
             doubts: Doubts::new(reading, warn),
             form: reading.format,
             with_values,
-            is_edited: false,
-            keeps_cr: true,
             is_first: true,
             queued: VecDeque::new(),
-            bytes_counted: 0,
-        }
+        })
     }
 
     fn read(&mut self) -> Result<Option<Item>> {
         while self.queued.is_empty() {
             self.doubts.line = self.lines.number() + 1;
-            if self.doubts.line == 1 {
-                let hint = |error| anyhow!("{error}; if it is an export, say --exact --encoding bytes");
-                let first = self.lines.peek().map_err(|error| match error.kind() {
-                    ErrorKind::InvalidData => hint(error),
-                    _ => error.into(),
-                })?;
-                let (is_crlf, is_cr) = (first.ends_with(b"\r\n"), first.contains(&b'\r') && !first.ends_with(b"\n"));
-                let Reading { exact, tidy, encoding, .. } = self.doubts.reading;
-                self.keeps_cr = exact && encoding == Some(Charset::Bytes) || !is_cr && !tidy;
-                self.is_edited = is_crlf || is_cr || self.lines.is_unicode();
-            }
-            let Some(line) = self.lines.next_line(self.keeps_cr)? else { return Ok(None) };
+            let Some(line) = self.lines.next_line(self.keeps_cr).map_err(with_flags)? else { return Ok(None) };
             self.take(line)?;
         }
         let Some((key, value)) = self.queued.pop_front() else { return Ok(None) };
         ensure!(!key.is_empty(), "the key is empty");
         self.is_first = false;
-        let bytes = self.lines.bytes_read() - std::mem::replace(&mut self.bytes_counted, self.lines.bytes_read());
-        Ok(Some(Item { line: self.doubts.line, key, value, bytes }))
+        Ok(Some(Item { line: self.doubts.line, key, value }))
+    }
+
+    /// The next line of a row or a document that has begun in an earlier line.
+    fn continuation(&mut self) -> Result<Option<Vec<u8>>> {
+        let number = self.lines.number() + 1;
+        let in_line = || format!("continued in line {number}");
+
+        let line = self.lines.next_line(false).map_err(with_flags).with_context(in_line)?;
+        if let Some(line) = &line {
+            self.doubts.check_bytes(line).with_context(in_line)?;
+        }
+        Ok(line)
     }
 
     /// Queues the pairs of a line.
@@ -116,7 +119,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         };
         let is_exported = !self.is_edited && !is_json && self.form != Form::Pairs && (has_tab || !self.with_values);
         self.doubts.drops = !is_exported;
-        let line = self.doubts.decoded(line, self.lines.is_unicode())?;
+        self.doubts.check_bytes(&line)?;
         let text = trimmed(&line);
         if text.is_empty() {
             // A key may consist of blanks.
@@ -189,8 +192,8 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         }
         let mut is_open = true;
         while is_open {
-            let next = self.lines.next_line(false)?.filter(|next| row.len() + next.len() < LINE_BYTES_MAX);
-            let next = self.doubts.decoded(next.context(NOT_CLOSED)?, self.lines.is_unicode())?;
+            let next =
+                self.continuation()?.filter(|next| row.len() + next.len() < LINE_BYTES_MAX).context(NOT_CLOSED)?;
             row.push(b'\n');
             row.extend(&next);
             is_open = !is_odd(&next);
@@ -206,9 +209,9 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         let too_long = || {
             format!("JSON that is not one object a line may have {LINE_BYTES_MAX} bytes: convert it with `jq -c '.[]'`")
         };
-        while let Some(line) = self.lines.next_line(false)? {
+        while let Some(line) = self.continuation()? {
             text.push(b'\n');
-            text.extend(self.doubts.decoded(line, self.lines.is_unicode())?);
+            text.extend(line);
             ensure!(text.len() <= LINE_BYTES_MAX, too_long());
         }
         check_members::<Members>(&text).and(check_members::<Vec<Members>>(&text))?;
@@ -319,7 +322,7 @@ pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
     let is_other =
         text.is_empty() || begins_object(&line) || begins_document(text) || value.is_none() && begins_object(text);
     let is_whole = !key.contains(&b'\t') && !key.contains(&b'\r') && !line.contains(&b'\n') && !line.ends_with(b"\r");
-    if is_whole && !is_other && text::is_plain_start(&line) { line } else { object_of(key, value) }
+    if is_whole && !is_other && text::is_plain(&line) { line } else { object_of(key, value) }
 }
 
 /// Formats a key and an optional value as a JSON object, which can hold any bytes as plain text.
@@ -337,14 +340,7 @@ fn member(object: &Value, name: &str) -> Result<Option<Vec<u8>>> {
     match (&object[name], &object[format!("{name}_hex")]) {
         (Value::String(text), Value::Null) => Ok(Some(text.clone().into_bytes())),
         (Value::Null, Value::String(digits)) => {
-            let digits = digits.as_bytes();
-            let digit = |digit: u8| char::from(digit).to_digit(16);
-            let byte = |pair: &[u8]| match pair {
-                [high, low] => u8::try_from(digit(*high)? << 4 | digit(*low)?).ok(),
-                _ => None,
-            };
-            let bytes: Option<Vec<u8>> = digits.chunks(2).map(byte).collect();
-            bytes.map(Some).with_context(|| format!("`{name}_hex` is not hexadecimal"))
+            hex::decode(digits).map(Some).with_context(|| format!("`{name}_hex` is not hexadecimal"))
         }
         (Value::Null, Value::Null) => Ok(None),
         _ => bail!("expected a string in `{name}`, or hexadecimal digits in `{name}_hex`"),

@@ -32,7 +32,8 @@ A line is `key=value`, `key<TAB>value`, or a JSON object {\"key\": \"k\", \"valu
 value_hex for bytes that are not text. A line that starts with {\" is always JSON, and the file may also be one JSON \
 array. Without --format, the first other line decides how all others are read.
 
-The file may be UTF-8 or UTF-16, with any line ends. Blanks around keys and values, comments and the quotation marks \
+The file may be UTF-8, or UTF-16 with a byte order mark, with any line ends; name any other --encoding. \
+Blanks around keys and values, comments and the quotation marks \
 of a spreadsheet are dropped, except from lines with a tab in a file as ringraft writes it: UTF-8 with LF. Either way \
 a warning names the line; --exact, --tidy and --encoding say what you mean.
 

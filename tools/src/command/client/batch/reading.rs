@@ -4,12 +4,11 @@
 //! Invariant: unless a flag decides that, a warning names the first lines of each kind, whether they are changed or not.
 
 use std::collections::BTreeMap;
-use std::io::Read;
 
-use anyhow::{Context, Result};
+use anyhow::{Result, anyhow, ensure};
 use clap::{Args, ValueEnum};
-use encoding_rs::{UTF_16BE, UTF_16LE};
-use ringraft_net::text::{self, Encoding, Lines};
+use encoding_rs::{Encoding, UTF_8};
+use ringraft_net::text::{Charset, TextError};
 
 /// How many lines are named for one cause.
 const WARNINGS_MAX: u32 = 3;
@@ -32,18 +31,8 @@ pub(super) enum Form {
     Json,
 }
 
-/// What `--encoding` names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Charset {
-    Bytes,
-    Named(&'static encoding_rs::Encoding),
-}
-
 fn charset(name: &str) -> Result<Charset, &'static str> {
-    // Lines are cut before they are decoded, so a line end must look as it does in ASCII.
-    let is_usable =
-        |found: &&'static encoding_rs::Encoding| found.is_ascii_compatible() || [UTF_16LE, UTF_16BE].contains(found);
-    match encoding_rs::Encoding::for_label(name.as_bytes()).filter(is_usable) {
+    match Encoding::for_label_no_replacement(name.as_bytes()) {
         Some(found) => Ok(Charset::Named(found)),
         None if name == "bytes" => Ok(Charset::Bytes),
         None => {
@@ -70,15 +59,14 @@ pub(super) struct Reading {
     pub(super) encoding: Option<Charset>,
 }
 
-impl Reading {
-    pub(super) fn lines<R: Read>(self, source: R) -> Lines<R> {
-        let encoding = match self.encoding {
-            Some(Charset::Bytes) => Some(Encoding::Bytes),
-            Some(Charset::Named(named)) if named == UTF_16LE => Some(Encoding::Utf16Le),
-            Some(Charset::Named(named)) if named == UTF_16BE => Some(Encoding::Utf16Be),
-            _ => None,
-        };
-        Lines::new(source, encoding)
+/// Adds the flags of a batch command that help with `error`.
+pub(super) fn with_flags(error: TextError) -> anyhow::Error {
+    const EXPORT: &str = "if it is an export, say --exact --encoding bytes";
+    match error {
+        TextError::NotText(_) => anyhow!("{error}; {EXPORT}"),
+        TextError::Nul => anyhow!("{error}, or say --encoding utf-16le or utf-16be; {EXPORT}"),
+        TextError::Invalid(_) => anyhow!("{error}; if it has no byte order mark, name another --encoding"),
+        TextError::Read(_) | TextError::TooLong | TextError::CtrlZ => error.into(),
     }
 }
 
@@ -129,36 +117,35 @@ impl<W: FnMut(String)> Doubts<W> {
         by_default
     }
 
-    /// Converts a line to UTF-8, or leaves it unchanged if its raw bytes may be intended. `is_unicode` means that the
-    /// file's own encoding is already known to be Unicode.
-    pub(super) fn decoded(&mut self, line: Vec<u8>, is_unicode: bool) -> Result<Vec<u8>> {
-        const NOT_UTF8: &str = "bytes that are not UTF-8";
+    /// Refuses a line that is not UTF-8 unless its raw bytes may be intended, and warns of bytes that are rare in text.
+    pub(super) fn check_bytes(&mut self, line: &[u8]) -> Result<()> {
         if line.contains(&b'\r') {
             self.warn("a CR within the line", "kept; say --tidy if it ends a line, or --exact if this is right");
         }
-        let is_binary = line.iter().any(|byte| *byte < b'\t');
-        match self.reading.encoding {
-            Some(Charset::Named(named)) if !is_unicode => {
-                let text = named.decode_without_bom_handling_and_without_replacement(&line);
-                return Ok(text
-                    .with_context(|| format!("it is not {}: name another --encoding", named.name()))?
-                    .as_bytes()
-                    .into());
-            }
-            Some(Charset::Bytes) => {}
-            _ if line.contains(&0) => self.warn(
+        if self.reading.encoding == Some(Charset::Bytes) {
+            return Ok(());
+        }
+
+        // Every named encoding but UTF-8 has been converted by now.
+        if str::from_utf8(line).is_err() {
+            let is_said_to_be_utf8 = self.reading.encoding == Some(Charset::Named(UTF_8));
+            ensure!(!is_said_to_be_utf8, "it is not UTF-8: name another --encoding");
+            ensure!(
+                !self.would_drop(),
+                "it is not UTF-8: save the file as UTF-8, name its --encoding such as windows-1252, or say --encoding \
+                 bytes to store the bytes as they are"
+            );
+            self.warn(
+                "bytes that are not UTF-8",
+                "kept; say --encoding windows-1252 or another for text, or --exact if this is right",
+            );
+        } else if line.contains(&0) {
+            self.warn(
                 "a NUL",
                 "kept; say --encoding utf-16le or utf-16be if the file is that, or --exact if this is right",
-            ),
-            _ if str::from_utf8(&line).is_ok() => {}
-            _ if self.would_drop() && !is_binary => {
-                self.warn(NOT_UTF8, "read as Windows-1252; say --encoding NAME for text, or --exact for bytes");
-                return Ok(text::of_line(&line).0.into_bytes());
-            }
-            _ => self
-                .warn(NOT_UTF8, "kept; say --encoding windows-1252 or another for text, or --exact if this is right"),
+            );
         }
-        Ok(line)
+        Ok(())
     }
 
     /// Tidies a key or a value. By default, quotation marks are dropped only in a table, where a spreadsheet adds them.
@@ -216,6 +203,9 @@ pub(super) fn trimmed(bytes: &[u8]) -> &[u8] {
 
 /// Splits off the quoted text at the start of `text`. Returns its content, in which a doubled `mark` stands for one,
 /// and the bytes after the closing mark.
+///
+/// The crate `csv` cannot do this. It does not tell whether a cell was quoted, which the warnings need, and it reports
+/// neither a mark that is never closed nor text behind the closing mark.
 pub(super) fn quoted(text: &[u8], mark: u8) -> Option<(Vec<u8>, &[u8])> {
     let (mut inner, mut rest) = (Vec::new(), text.strip_prefix(&[mark])?);
     loop {

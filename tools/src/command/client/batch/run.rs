@@ -66,8 +66,16 @@ pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome
     let bar = progress_bar(bytes);
     let shown = bar.clone();
     let warn = move |warning: String| shown.suspend(|| eprintln!("ringraft: warning: {warning}"));
-    let items = Items::new(source, batch.reading, work == BatchAction::Put, warn);
+    let source = bar.wrap_read(source);
+    let reading = batch.reading;
     thread::spawn(move || {
+        let items = match Items::open(source, reading, work == BatchAction::Put, warn) {
+            Ok(items) => items,
+            Err(error) => {
+                let _ = sender.blocking_send(Err(error));
+                return;
+            }
+        };
         for item in items {
             let last = item.is_err();
             if sender.blocking_send(item).is_err() || last {
@@ -196,7 +204,6 @@ impl BatchProgress {
             }
             Err(error) => self.fail(&item, &error),
         }
-        self.bar.inc(item.bytes);
         self.bar.set_message(format!("{} done", self.summary.done));
         Ok(())
     }

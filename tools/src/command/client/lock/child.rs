@@ -9,6 +9,8 @@ use std::os::fd::OwnedFd;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::net::{self, AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
@@ -16,7 +18,6 @@ use rustix::process::{self, Pid, Signal, WaitOptions};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::job::field_of;
 use crate::command::shared::signals::SignalSet;
 
 /// The other process has ended.
@@ -91,9 +92,11 @@ impl Child {
 /// Replaces the name and the command line of this process, so that a `pkill` that is meant for its parent spares it.
 fn rename(name: &str) -> Option<()> {
     fs::write("/proc/self/comm", name).ok()?;
-    let stat = fs::read("/proc/self/stat").ok()?;
-    // Fields 48 and 49 are the start and end addresses of the command line in memory.
-    let (start, end): (u64, u64) = (field_of(&stat, 48)?, field_of(&stat, 49)?);
+
+    // The addresses of the command line in memory.
+    let stat = Stat::from_file("/proc/self/stat").ok()?;
+    let (start, end) = stat.arg_start.zip(stat.arg_end)?;
+
     let mut line = name.as_bytes().to_vec();
     line.resize(end.checked_sub(start + 1)? as usize, 0);
     File::options().write(true).open("/proc/self/mem").ok()?.write_all_at(&line, start).ok()

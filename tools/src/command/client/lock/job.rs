@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, ExitStatus};
-use std::str::FromStr;
 use std::time::Duration;
 use std::{fs, io, thread};
 
 use libc::{SIGCONT, SIGKILL, SIGTERM};
+use procfs_core::FromRead as _;
+use procfs_core::process::Stat;
 use ringraft_client::internal::lock_clock_us;
 use rustix::process::{self, Signal, WaitOptions};
 
@@ -115,8 +116,8 @@ impl Job {
         for entry in fs::read_dir("/proc").into_iter().filter(|_| is_ours).flatten().flatten() {
             let pid = entry.file_name().to_str().and_then(|name| name.parse().ok());
             let Some(pid) = pid.filter(|pid| !self.strangers.contains(pid)) else { continue };
-            if let Some(parent) = fs::read(entry.path().join("stat")).ok().and_then(|stat| field_of(&stat, 4)) {
-                children.entry(parent).or_default().push(pid);
+            if let Ok(stat) = Stat::from_file(entry.path().join("stat")) {
+                children.entry(stat.ppid).or_default().push(pid);
             }
         }
         // Always include the command, even if `/proc` does not show it.
@@ -133,15 +134,7 @@ impl Job {
 
 /// Whether a process ignores one of the signals up to 31.
 pub(super) fn ignores(pid: i32, signal: i32) -> bool {
-    // Field 33 is the bit mask of ignored signals.
-    let mask = fs::read(format!("/proc/{pid}/stat")).ok().and_then(|stat| field_of::<u64>(&stat, 33));
-    mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
-}
-
-/// A field of `/proc/PID/stat`, by its number in proc(5): `PID (NAME) STATE PARENT ...`, where the name may have any bytes.
-pub(super) fn field_of<T: FromStr>(stat: &[u8], number: usize) -> Option<T> {
-    let rest = &stat[stat.iter().rposition(|byte| *byte == b')')? + 1..];
-    std::str::from_utf8(rest).ok()?.split_whitespace().nth(number - 3)?.parse().ok()
+    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| stat.sigignore >> (signal - 1) & 1 == 1)
 }
 
 #[cfg(test)]
@@ -153,7 +146,8 @@ mod tests {
     proptest! {
         #[test]
         fn the_parent_is_found_whatever_a_process_is_called(name in prop::collection::vec(any::<u8>(), 0..16)) {
-            prop_assert_eq!(field_of(&[b"7 (", &name[..], b") 1 2) S 42 7 7"].concat(), 4), Some(42));
+            let line = [b"7 (", &name[..], b") 1 2) S 42", " 7".repeat(48).as_bytes()].concat();
+            prop_assert_eq!(Stat::from_read(&line[..]).unwrap().ppid, 42);
         }
     }
 }

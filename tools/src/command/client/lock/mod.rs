@@ -68,9 +68,9 @@ const CONNECT_PAUSE: Duration = Duration::from_millis(200);
 /// The allowed times to live of a lock, in milliseconds.
 const TTL_RANGE_MS: RangeInclusive<u64> = 500..=86_400_000;
 
-fn parse_lock_ttl_ms(text: &str) -> Result<u64, &'static str> {
+fn parse_lock_ttl_ms(text: &str) -> Result<u64, String> {
     let ms = parse_ms(text)?;
-    if TTL_RANGE_MS.contains(&ms) { Ok(ms) } else { Err("out of range: expected 500ms to 1d") }
+    if TTL_RANGE_MS.contains(&ms) { Ok(ms) } else { Err(String::from("out of range: expected 500ms to 1d")) }
 }
 
 /// Who gets SIGTERM, SIGINT and SIGHUP.

@@ -68,17 +68,14 @@ pub(crate) fn run(arguments: &Shell) -> Result<CommandOutcome> {
 /// Runs all commands from a pipe. The first failure determines the exit code.
 fn piped(session: &ShellSession<'_>) -> Result<CommandOutcome> {
     let mut outcome = SUCCESS;
-    let mut lines = Lines::new(std::io::stdin().lock(), None);
-    while let Some(line) =
-        lines.next_line(false).with_context(|| format!("line {} of standard input", lines.number()))?
-    {
-        let (number, (line, is_guessed)) = (lines.number(), text::of_line(&line));
-        if is_guessed {
-            eprintln!(
-                "ringraft: warning: line {number} is not UTF-8, and is read as Windows-1252: save the file as UTF-8"
-            );
-        }
-        let done = match line::parse(&line) {
+    let in_line = |number: u64| format!("line {number} of standard input");
+    let mut lines = Lines::open(std::io::stdin().lock(), None).with_context(|| in_line(1))?;
+    while let Some(line) = lines.next_line(false).with_context(|| in_line(lines.number()))? {
+        // A wrong encoding ends the script, unlike a mistake in one command: the lines behind it share that encoding.
+        let number = lines.number();
+        let line = text::utf8(&line).with_context(|| in_line(number))?;
+
+        let done = match line::parse(line) {
             Ok(ShellCommand::Exit) => break,
             Ok(parsed) => session.run(parsed, |_| false),
             Err(problem) => session.mistake(&format!("line {number}: {problem}")),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use ringraft_net::internal::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::text;
 use ringraft_tools::perf::FREQUENCY;
 use serde::Serialize;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ringraft_bench::Ended;
-use ringraft_bench::internal::{Block, Grid, Mark};
-use ringraft_bench::samples::first_success_after;
+use ringraft_bench::page::{Block, Grid, Mark};
+use ringraft_load::samples::first_success_after;
 use serde::Serialize;
 use serde_json::json;
 

@@ -1,8 +1,7 @@
 //! `write_latency`, `read_latency`, `delete_latency`: one kind of operation at a fixed rate.
 
 use anyhow::Result;
-use ringraft_bench::BenchArgs;
-use ringraft_bench::internal::Arguments;
+use ringraft_bench::{Arguments, BenchArgs};
 
 use super::Suite;
 use super::section::{self, Section};
@@ -37,7 +36,8 @@ pub(super) fn delete(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section
     // One key for each scheduled operation.
     let seconds = (load.warmup + load.duration).as_secs_f64();
     let keys = ((load.rate as f64 * seconds).ceil() as u64 + 1).max(1);
-    load.bench = BenchArgs { deletes: true, keys, ..load.bench };
+    load.bench.deletes = true;
+    load.bench.keys = keys;
     let about = format!("{}; each of the {keys} keys was written before and is deleted once.", pace("deletes", &load));
     measured(testbed, "delete_latency", about, "delete", &load)
 }

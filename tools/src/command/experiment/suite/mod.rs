@@ -22,8 +22,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use ringraft_bench::host::HostFacts;
-use ringraft_bench::internal::{Arguments, Block, Page};
-use ringraft_bench::{BenchArgs, duration};
+use ringraft_bench::page::{Block, Page};
+use ringraft_bench::{Arguments, duration};
 use ringraft_tools::local_cluster::{Http, Shape};
 use serde_json::{Map, Value, json};
 use tracing_subscriber::fmt::format::Writer;
@@ -131,8 +131,12 @@ impl Suite {
     fn load(&self) -> Arguments {
         let mut load = Arguments::default();
         load.keeps_samples = true;
-        let Self { rate, duration, warmup, seed, value_size, keys, .. } = *self;
-        load.bench = BenchArgs { rate, duration, warmup, seed, value_size, keys, ..load.bench };
+        load.bench.rate = self.rate;
+        load.bench.duration = self.duration;
+        load.bench.warmup = self.warmup;
+        load.bench.seed = self.seed;
+        load.bench.value_size = self.value_size;
+        load.bench.keys = self.keys;
         load
     }
 

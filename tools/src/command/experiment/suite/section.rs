@@ -1,10 +1,10 @@
 //! The results of one benchmark of the suite: as JSON, and as a part of the page.
 
 use ringraft_bench::Ended;
-use ringraft_bench::figures::time;
 use ringraft_bench::host::HostFacts;
-use ringraft_bench::internal::{Block, Chart, Line, Mark, Tone};
-use ringraft_bench::samples;
+use ringraft_bench::page::{Block, Chart, Line, Mark, Tone};
+use ringraft_load::figures::time;
+use ringraft_load::samples;
 use serde_json::{Value, json};
 
 use crate::command::experiment::reports::caveats;
@@ -111,7 +111,7 @@ pub(super) fn load_figures(ended: &Ended) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use ringraft_bench::internal::Page;
+    use ringraft_bench::page::Page;
 
     use super::*;
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use ringraft_bench::Ended;
-use ringraft_bench::figures::count;
-use ringraft_bench::internal::{Across, Block, Chart, Grid, Line, Mark};
-use ringraft_bench::samples::{self, OperationSample};
+use ringraft_bench::page::{Across, Block, Chart, Grid, Line, Mark};
+use ringraft_load::figures::count;
+use ringraft_load::samples::{self, OperationSample};
 use serde::Serialize;
 use serde_json::json;
 

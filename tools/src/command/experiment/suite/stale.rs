@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ringraft_bench::Ended;
-use ringraft_bench::clock::Clock;
-use ringraft_bench::internal::{Block, Grid};
+use ringraft_bench::page::{Block, Grid};
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
+use ringraft_load::clock::Clock;
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 use ringraft_tools::credentials;
 use serde::Serialize;

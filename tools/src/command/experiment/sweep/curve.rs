@@ -5,8 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use ringraft_bench::figures::{count, time};
-use ringraft_bench::internal::{Across, Block, Chart, Grid, KEEPS_UP, Line, Page, Tile, Tone};
+use ringraft_bench::KEEPS_UP;
+use ringraft_bench::page::{Across, Block, Chart, Grid, Line, Page, Tile, Tone};
+use ringraft_load::figures::{count, time};
 use serde::Serialize;
 
 use super::search::{FAILURES_MIN, Showing};

@@ -2,8 +2,8 @@
 
 use std::str::FromStr;
 
-use ringraft_bench::figures::median;
-use ringraft_bench::internal::{Across, Chart, Line};
+use ringraft_bench::page::{Across, Chart, Line};
+use ringraft_load::figures::median;
 
 /// The value of `--over`: what the commands differ in, and the number of each command.
 #[derive(Clone, Debug, PartialEq)]

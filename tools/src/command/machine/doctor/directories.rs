@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use ringraft_engine::config::NodeConfig;
-use ringraft_engine::internal::layout;
+use ringraft_engine::data_dir::layout;
 use ringraft_net::text;
 use ringraft_wal::glommio::file_system_of;
 use rustix::fs::{Access, access};

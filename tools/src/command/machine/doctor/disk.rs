@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use hdrhistogram::Histogram;
 use ringraft_bench::scratch::Scratch;
-use ringraft_engine::config::{FlushMethod as FlushSetting, NodeConfig};
-use ringraft_engine::internal::{IoBackend, layout};
+use ringraft_engine::config::{FlushMethod as FlushSetting, IoBackend, NodeConfig};
+use ringraft_engine::data_dir::layout;
 use ringraft_wal::glommio::{FlushMethod, Measured, OpenError, check_direct_io, is_polled};
-use ringraft_wal::internal::{DSYNC, Mount, ignored_flushes, lacks_direct_io, mount_of};
+use ringraft_wal::{DSYNC, Mount, ignored_flushes, lacks_direct_io, mount_of};
 use rustix::fs::{AtFlags, CWD, OFlags, StatxFlags, statvfs, statx};
 
 use super::{Finding, Level, directories, shards};
@@ -66,8 +66,8 @@ fn method_of_node(setting: FlushSetting, of_fdatasync: &Finding, of_dsync: &Find
 
 fn file_system(dir: &Path) -> Finding {
     const CHECK: &str = "file system";
-    let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    let Some(Mount { kind, at, .. }) = mount_of(&mounts, dir) else {
+    let mounts = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
+    let Some(Mount { kind, at, .. }) = mount_of(&String::from_utf8_lossy(&mounts), dir) else {
         return Finding::new(CHECK, Level::Warn, "unknown", "mount /proc");
     };
     let text = format!("{kind} at {at} for {}", dir.display());

@@ -21,7 +21,7 @@ use anyhow::Result;
 use clap::Args;
 use comfy_table::{ContentArrangement, Table, presets};
 use ringraft_bench::Floor;
-use ringraft_engine::internal::IoBackend;
+use ringraft_engine::config::IoBackend;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
@@ -156,7 +156,7 @@ pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
         return Ok(SUCCESS);
     }
 
-    let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.local().io_backend);
+    let backend = config.as_ref().map_or(IoBackend::Auto, |config| config.io_backend);
     let of_io_uring = [system::kernel(), system::io_uring_allowed()];
     let mut findings = Vec::from(of_io_uring.map(|finding| finding.with_fallback(backend)));
     findings.push(system::executor(&node, backend, &logs));

@@ -4,8 +4,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use ringraft_engine::config::{Switch, ValidNodeConfig};
+use ringraft_engine::data_dir::layout;
 use ringraft_engine::host::reload::renewal;
-use ringraft_engine::internal::layout;
 use ringraft_net::tls::Mode;
 use ringraft_tools::protection::{ENDS_SOON, date};
 

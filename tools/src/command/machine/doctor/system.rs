@@ -1,13 +1,11 @@
 //! Kernel, io_uring, resource limits, cores.
 
-use std::fs;
 use std::path::PathBuf;
-use std::thread;
+use std::{fs, thread};
 
-use ringraft_engine::config::NodeConfig;
-use ringraft_engine::host::{HostError, locked_bytes, raise_limit, usable_cores};
-use ringraft_engine::internal::{IoBackend, check_cores};
-use ringraft_wal::internal::lacks_direct_io;
+use ringraft_engine::config::{IoBackend, NodeConfig};
+use ringraft_engine::host::{HostError, check_cores, locked_bytes, raise_limit, usable_cores};
+use ringraft_wal::lacks_direct_io;
 use rustix::process::Resource;
 
 use super::{Finding, Level, directories};

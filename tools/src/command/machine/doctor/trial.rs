@@ -34,8 +34,8 @@ use std::{fs, io, thread};
 
 use ringraft_bench::scratch::{BLOCK_BYTES, Scratch};
 use ringraft_engine::config::NodeConfig;
+use ringraft_wal::DSYNC;
 use ringraft_wal::glommio::FlushMethod;
-use ringraft_wal::internal::DSYNC;
 use rustix::fs::OFlags;
 
 use crate::command::machine::cores::PUTS_PER_SECOND;

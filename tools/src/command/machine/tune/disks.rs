@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ringraft_wal::internal::{Mount, mount_of};
+use ringraft_wal::{Mount, mount_of};
 
 use super::devices::{Interrupt, interrupts, node_of};
 use super::setting::Setting;

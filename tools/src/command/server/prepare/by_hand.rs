@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use ringraft_engine::host::locked_bytes;
+pub(super) use ringraft_net::excerpt::shell_word as quoted;
 use serde_json::Value;
 
 use super::CONFIG_DIR;
@@ -17,10 +18,6 @@ const STATE_DIR: &str = "/var/lib/ringraft";
 const BACKUPS: &str = "/var/lib/ringraft/restore";
 /// The file that tells the service of other directories. The playbook writes the same one.
 const SERVICE_PATHS: &str = "/etc/systemd/system/ringraft.service.d/paths.conf";
-
-pub(super) fn quoted(word: &str) -> String {
-    shlex::try_quote(word).map_or_else(|_| word.to_owned(), String::from)
-}
 
 /// The shell-quoted path of a prepared file. A relative path begins with `./`, or scp would take a directory with a
 /// colon in its name for a host.

@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use ringraft_engine::config::ValidNodeConfig;
-use ringraft_net::internal::is_zone;
 use ringraft_net::tls;
+use ringraft_net::wire::is_zone;
 
 use crate::command::shared::own_addresses;
 
@@ -91,7 +91,8 @@ impl Host {
             return Err(format!("cpus names core {core}, but {} has the cores 0 to {}", self.name, self.cores - 1));
         }
         let everywhere = [&self.bracketed(), "0.0.0.0", "[::]", "127.0.0.1", "[::1]", "localhost"];
-        let is_there = |address: &str| address.rsplit_once(':').is_some_and(|(host, _)| everywhere.contains(&host));
+        let is_there =
+            |address: &str| ringraft_net::address::split(address).is_some_and(|(host, _)| everywhere.contains(&host));
         match own_addresses::of(config).into_iter().find(|(_, address)| !is_there(address)) {
             Some((setting, address)) => Err(format!(
                 "{setting} = {address} would go to every machine, also to {}: use 0.0.0.0, or edit each node.toml",

@@ -16,7 +16,7 @@ pub(super) fn hosts(inventory: &mut Value) -> Option<&mut Value> {
     inventory.pointer_mut("/ringraft/hosts")
 }
 
-/// The targets in a `prometheus.yml` that lists them itself, as that of 0.1.1 does.
+/// Old format: the targets in a `prometheus.yml` that lists them itself, as that of 0.1.1 does.
 pub(super) fn targets(scrape: &mut Value) -> Option<&mut Value> {
     let job = scrape.get_mut("scrape_configs")?.as_array_mut()?.iter_mut().find(|job| job["job_name"] == "ringraft")?;
     job.pointer_mut("/static_configs/0/targets")

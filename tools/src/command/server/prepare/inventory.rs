@@ -1,9 +1,11 @@
 //! What the inventory of a prepared directory says about the nodes that the cluster has now.
 //!
-//! An operator may have rewritten the file in any way that Ansible accepts. What cannot be read counts as unknown.
+//! An operator may have rewritten the file in any way that Ansible accepts. What cannot be parsed counts as unknown.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
+use anyhow::{Context, Result};
 use ringraft_net::text;
 use serde_json::{Map, Value};
 
@@ -17,10 +19,16 @@ pub(super) struct Inventory {
 }
 
 impl Inventory {
-    pub(super) fn read(dir: &Path) -> Self {
-        let text = text::read(&dir.join(INVENTORY), text::FILE_BYTES_MAX).unwrap_or_default();
+    /// A missing file lists no node. One that is not text is an error, because the nodes in it would be overlooked.
+    pub(super) fn read(dir: &Path) -> Result<Self> {
+        let path = dir.join(INVENTORY);
+        let text = match text::read(&path, text::FILE_BYTES_MAX) {
+            Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+            read => read.with_context(|| format!("cannot read {}", path.display()))?,
+        };
+
         let hosts = insert::parse(&text).and_then(|mut inventory| insert::hosts(&mut inventory)?.as_object().cloned());
-        Self { text, hosts }
+        Ok(Self { text, hosts })
     }
 
     /// The name and the variables of the host whose variable `key` has this value.
@@ -57,5 +65,20 @@ impl Inventory {
     pub(super) fn lacks(&self, id: u64) -> bool {
         let has_ids = self.hosts.as_ref().is_some_and(|hosts| hosts.values().all(|host| host["ringraft_id"].is_u64()));
         has_ids && self.name_of(id).is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_inventory_that_is_not_utf8_is_refused_and_a_missing_one_is_empty() {
+        let dir = tempfile::tempdir().unwrap();
+        assert!(!Inventory::read(dir.path()).unwrap().has_address("db1:7100"));
+
+        std::fs::write(dir.path().join(INVENTORY), b"# f\xfcr den Shop\n").unwrap();
+        let said = format!("{:#}", Inventory::read(dir.path()).map(drop).unwrap_err());
+        assert!(said.contains("inventory.yml: line 1: it is not valid UTF-8"), "{said}");
     }
 }

@@ -123,7 +123,7 @@ fn check_arguments(arguments: &Prepare, hosts: usize, known: &KnownNodes) -> Res
 
 impl KnownNodes {
     fn read(dir: &Path, plan: &Plan, replaced_id: Option<u64>) -> Result<Self> {
-        let inventory = Inventory::read(dir);
+        let inventory = Inventory::read(dir)?;
         let with_files = ids_in(dir)?;
 
         // A node that joined without prepared files has only a certificate.
@@ -267,7 +267,7 @@ mod tests {
         }
 
         fn listed_ids(&self) -> Vec<u64> {
-            let inventory = Inventory::read(self.0.path());
+            let inventory = Inventory::read(self.0.path()).unwrap();
             (1..10).filter(|id| !inventory.lacks(*id)).collect()
         }
     }

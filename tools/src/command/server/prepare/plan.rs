@@ -166,7 +166,7 @@ impl Plan {
                 replaces: None,
                 config,
                 text,
-                values: resolved.values(),
+                values: resolved.config.values(),
                 warnings: resolved.warnings,
             }),
         }

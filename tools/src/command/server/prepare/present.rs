@@ -29,7 +29,7 @@ impl PresentNode {
         let own = resolved.config.peers.0.get(&id);
         let host = own.map(|own| own.host.clone()).unwrap_or_default();
         let address = own.map(|own| own.of_shard(0)).unwrap_or_default();
-        Some(Self { id, host, address, values: resolved.values().into_iter().collect() })
+        Some(Self { id, host, address, values: resolved.config.values().into_iter().collect() })
     }
 
     /// This node's value of the setting `key`, with its own host replaced by that of the `new` node. `planned` is the value
@@ -39,7 +39,7 @@ impl PresentNode {
         // A machine that is given by name listens on all its addresses.
         let is_own =
             |host: &str| host == self.host || host == "0.0.0.0" && !is_address(self.host.trim_matches(['[', ']']));
-        match value.rsplit_once(':').filter(|(host, _)| is_own(host)).and_then(|(_, port)| port.parse().ok()) {
+        match ringraft_net::address::split(value).filter(|(host, _)| is_own(host)).map(|(_, port)| port) {
             port if key == "listen" && (port.is_some() || value.is_empty()) => planned.to_owned(),
             Some(port) if key.ends_with("_address") && value != planned => new.host.listens_at(port),
             _ => value.clone(),

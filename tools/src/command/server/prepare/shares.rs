@@ -46,8 +46,8 @@ impl<'a> Member<'a> {
         Self {
             id: node.config.id,
             host: &node.host.name,
-            zone: node.config.local().zone.0.as_str(),
-            is_even: node.config.local().placement == Placement::Even,
+            zone: node.config.zone.0.as_str(),
+            is_even: node.config.placement == Placement::Even,
             peers: node.config.peers.0.len(),
             replaces: node.replaces.as_ref().map(|old| old.id),
         }

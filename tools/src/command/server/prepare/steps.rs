@@ -91,7 +91,7 @@ fn headline(nodes: &[PreparedNode]) -> String {
 fn shares_with(replicas: u32, present: &[PresentNode], nodes: &[PreparedNode]) -> String {
     let mut copies = nodes.to_vec();
     for copy in &mut copies {
-        match copy.config.with(NodeConfig { replication_factor: replicas, ..NodeConfig::clone(&copy.config) }) {
+        match (NodeConfig { replication_factor: replicas, ..NodeConfig::clone(&copy.config) }).validate() {
             Ok(config) => copy.config = config,
             Err(error) => return format!("The nodes' shares of the keys cannot be predicted: {error}\n"),
         }
@@ -107,7 +107,7 @@ fn advice_on_placement(replicas: u32, present: &[PresentNode], nodes: &[Prepared
         return "";
     }
 
-    let placement = nodes[0].config.local().placement;
+    let placement = nodes[0].config.placement;
     if common(present, "placement") != Some(placement.name()) {
         "The nodes differ in the setting `placement`, so no group moves for balance: give all of them the same value.\n"
     } else if placement == Placement::Ring {

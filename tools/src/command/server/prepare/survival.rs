@@ -41,7 +41,7 @@ impl Survival {
         Self {
             nodes: present.len() + new.len(),
             replicas: replicas.unwrap_or(config.replication_factor),
-            is_factor_unused: config.groups == 1 && config.local().zone.0.is_empty(),
+            is_factor_unused: config.groups == 1 && config.zone.0.is_empty(),
             origin,
         }
     }

@@ -16,13 +16,14 @@ fn reading(flags: &str) -> Reading {
 }
 
 fn items(source: impl Read, format: Form, with_values: bool) -> impl Iterator<Item = Result<Item>> {
-    Items::new(source, Reading { format, ..reading("") }, with_values, drop)
+    Items::open(source, Reading { format, ..reading("") }, with_values, drop).unwrap()
 }
 
 /// The pairs as `key→value|...`, or the error; and the warnings.
 fn read(file: &[u8], flags: &str) -> (String, String) {
     let mut warnings = String::new();
-    let read: Result<Vec<Item>> = Items::new(file, reading(flags), true, |warning| warnings += &warning).collect();
+    let read: Result<Vec<Item>> =
+        Items::open(file, reading(flags), true, |warning| warnings += &warning).and_then(Iterator::collect);
     let shown =
         |item: &Item| format!("{}→{}", String::from_utf8_lossy(&item.key), String::from_utf8_lossy(&item.value));
     let read =
@@ -147,7 +148,8 @@ fn encodings_line_ends_and_layouts_of_json_change_nothing_and_need_no_warning() 
             .iter()
             .flat_map(|text| [text.clone(), format!("\u{feff}{text}")])
         {
-            let utf16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+            let marked = format!("\u{feff}{}", text.trim_start_matches('\u{feff}'));
+            let utf16 = |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
             for file in [text.clone().into_bytes(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
                 assert_eq!(read(&file, ""), ("url→http://h/?a=1|zoë→New York".into(), String::new()), "{text:?}");
             }
@@ -165,14 +167,11 @@ const AMBIGUOUS: &[(&[u8], &str, &str, &str, &str)] = &[
     (b"name=\"shop\"\n", "name→\"shop\"", "line 1: quotation marks", "name→\"shop\"", "name→shop"),
     (b"\"a=1,2\"\r\n", "a→1,2", "line 1: quotation marks", "\"a→1,2\"", "a→1,2"),
     (b"a=1\n\xef\xbb\xbfb=2\n", "a→1|b→2", "line 2: blanks or a byte order mark", "a→1|\u{feff}b→2", "a→1|b→2"),
-    (b"a=K\xf6ln \x80\n", "a→Köln €", "line 1: bytes that are not UTF-8", "a→K\u{fffd}ln \u{fffd}", "a→Köln €"),
-    (b"a\tK\xf6ln\r\n", "a→Köln", "read as Windows-1252", "a→K\u{fffd}ln", "a→Köln"),
     (b"a\t1\t\r\n", "a→1", "line 1: blanks", "a→1\t", "a→1"),
     (b"a\t\"say \"\"hi\"\" \"\r\n", "a→say \"hi\" ", "quotation marks", "a→\"say \"\"hi\"\" \"", "a→say \"hi\" "),
     (b"a=1\nb=x\ry=2\n", "a→1|b→x\ry=2", "line 2: a CR", "a→1|b→x\ry=2", "a→1|b→x|y→2"),
     // An export can have written these.
     (b" \t\n", "", "line 1: a line of blanks", " →", ""),
-    (b"a\tK\xf6ln\n", "a→K\u{fffd}ln", "--encoding windows-1252", "a→K\u{fffd}ln", "a→Köln"),
     (b"a \t 1\n", "a → 1", "line 1: blanks", "a → 1", "a→1"),
     (b"\"a\"\t\"1\"\n", "\"a\"→\"1\"", "line 1: quotation marks", "\"a\"→\"1\"", "a→1"),
     (b"# a\t1\n", "# a→1", "line 1: a comment", "# a→1", ""),
@@ -212,6 +211,34 @@ fn a_cell_of_a_spreadsheet_may_hold_tabs_and_line_breaks() {
     assert!(read(b"k\t\"x\r\ny\"\r\n", "").1.contains("line 1: quotation marks that make one cell"));
     assert!(read(b"a\t\"x\ny\"\n", "").0.ends_with("say --tidy"));
     assert_eq!(read(b"a\t\"x\ny\"\n", "--tidy").0, "a→x\ny");
+}
+
+#[test]
+fn text_that_is_not_utf8_is_refused_with_its_line_and_the_flag() {
+    for (file, flags, line) in [
+        (&b"a=1\nb=K\xf6ln\n"[..], "", "line 2: it is not UTF-8"),
+        (b"a\tK\xf6ln\r\n", "", "line 1: it is not UTF-8"),
+        (b"a\tK\xf6ln\n", "--tidy", "line 1: it is not UTF-8"),
+        (b"[\n\n{\"key\":\"\xf6\"}]", "", "continued in line 3: it is not UTF-8"),
+        (b"a\0\t\x001\0\n\0", "", "line 1: it has a NUL"),
+        (b"a\0\t\x001\0\n\0", "--exact", "line 1: it has a NUL"),
+        (b"\xff\xfea\0=\0\0\xd8\n\0", "--exact", "line 1: it is not valid UTF-16LE"),
+        (b"a=1\nb=\x95\n", "--encoding shift_jis", "line 2: it is not valid Shift_JIS"),
+    ] {
+        let said = read(file, flags).0;
+        assert!(said.contains(line) && said.contains("--encoding"), "{said}");
+    }
+}
+
+#[test]
+fn bytes_that_are_not_utf8_are_kept_in_an_export_or_on_request() {
+    let (found, warnings) = read(b"a\tK\xf6ln\n", "");
+    assert_eq!(found, "a→K\u{fffd}ln");
+    assert!(warnings.starts_with("line 1: bytes that are not UTF-8: kept; say --encoding"), "{warnings}");
+
+    for flags in ["--exact", "--encoding bytes"] {
+        assert_eq!(read(b"a=K\xf6ln\n", flags), (found.clone(), String::new()));
+    }
 }
 
 #[test]
@@ -272,7 +299,7 @@ proptest! {
     #[test]
     fn any_file_gives_keys_or_an_error_with_a_line(file in tricky(0..12), with_values: bool) {
         for flags in ["", "--tidy", "--exact", "--format pairs", "--format json"].map(reading) {
-            match Items::new(&file[..], flags, with_values, drop).collect::<Result<Vec<_>>>() {
+            match Items::open(&file[..], flags, with_values, drop).and_then(Iterator::collect::<Result<Vec<_>>>) {
                 Ok(items) => prop_assert!(items.iter().all(|item| !item.key.is_empty())),
                 Err(error) => prop_assert!(error.to_string().starts_with("line ")),
             }

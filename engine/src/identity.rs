@@ -37,7 +37,7 @@ const OWN_FILES: [&str; 7] =
 ///
 /// Raise it with the first change that the newest release would misread, in any file or entry. A start writes the new
 /// number before it changes any data ([`raise_format`]), so going back never depends on what an operator cleans up.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 /// The format of the first release. Every later one can be opened.
 const FIRST_FORMAT: u32 = 2;
 

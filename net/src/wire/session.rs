@@ -12,7 +12,7 @@ use crate::slots;
 use rkyv::{Archive, Deserialize, Serialize};
 
 /// Version of everything inside frames, as nodes of this release speak it among themselves.
-pub const PROTOCOL_VERSION: u16 = 11;
+pub const PROTOCOL_VERSION: u16 = 12;
 
 /// The oldest version that is spoken with other nodes: that of the newest release, so that rolling upgrades work.
 pub const PROTOCOL_VERSION_BEFORE: u16 = 11;

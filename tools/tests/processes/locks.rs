@@ -308,6 +308,22 @@ fn the_command_gets_the_token_and_its_exit_code_is_passed_on() {
 }
 
 #[test]
+fn no_background_process_works_beside_the_next_holder() {
+    let cluster = start();
+    let endpoints = cluster.file().endpoints().join(",");
+    let directory = crate::harness::temp_dir();
+    let done = directory.path().join("done");
+    let lock = |script: &str| ringraft(&["lock", "job", "--endpoints", &endpoints, "--", "sh", "-c", script]);
+
+    let first = lock(&format!("(sleep 1; touch {}) >/dev/null 2>&1 &", done.display()));
+    assert!(first.status.success() && done.exists(), "{first:?}");
+
+    let failed = lock("sleep 600 >/dev/null 2>&1 & echo $!; exit 3");
+    assert_eq!(failed.status.code(), Some(3));
+    ends(String::from_utf8_lossy(&failed.stdout).trim());
+}
+
+#[test]
 fn the_command_ends_with_its_lock_and_with_its_holder() {
     let cluster = start();
     let (endpoints, flags) = (cluster.file().endpoints().join(","), ["--ttl-ms", "3000"]);

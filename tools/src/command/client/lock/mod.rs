@@ -49,8 +49,8 @@ that of every earlier holder. `put`, `cas` and `delete` with --lock and --token 
 Waiters get the lock in the order of their arrival, and also wait while the cluster is down. Give a cron job --wait-ms, so that \
 its runs do not pile up. Waiters need permission to read, write and watch the keys that begin with NAME.
 
-The lock is given back when the command exits, so the command must wait for its own background processes. After a signal it is held \
-until those have ended too; if the command has failed, they get SIGTERM. Every signal reaches the command once; see --signals.
+The lock is given back when the command and all processes that it has started have ended. If the command fails, those that are \
+left get SIGTERM. Every signal reaches the command once; see --signals.
 
 If the lock is lost, or this process is stopped for too long, the command and the processes that it has started get SIGTERM, and \
 SIGKILL after a tenth of --ttl. If this process is killed, so are they. Its child `lock-supervisor` sees to both.

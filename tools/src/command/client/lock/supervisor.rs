@@ -61,8 +61,6 @@ struct Supervisor<'a> {
     until_us: u64,
     ended_us: Option<u64>,
     reported_us: u64,
-    /// Whether a signal may have ended the command before it had waited for its own processes.
-    is_interrupted: bool,
     /// The latest fatal signal, if it asked all processes of the command to end.
     sent_to_all: Option<i32>,
     /// The latest fatal signal, unless it was passed on to all processes. If the command dies of it, so does the
@@ -101,7 +99,6 @@ impl<'a> Supervisor<'a> {
             until_us,
             ended_us: None,
             reported_us: 0,
-            is_interrupted: false,
             sent_to_all: None,
             shared_signal: None,
         })
@@ -132,7 +129,7 @@ impl<'a> Supervisor<'a> {
             if let Some(status) = self.job.status
                 && self.is_up_to_date(parent)
             {
-                if !(is_any_left && (self.is_interrupted || status.signal().is_some())) {
+                if !is_any_left {
                     return self.ending(status);
                 }
                 if !std::mem::replace(&mut is_rest_signalled, true) {
@@ -160,9 +157,7 @@ impl<'a> Supervisor<'a> {
         let sent = self.sent_to_all.filter(|signal| *signal != SIGHUP || status.signal() == Some(SIGHUP));
         let rest = self.job.processes();
         if status.success() && sent.is_none() {
-            eprintln!(
-                "ringraft: the command has exited after a signal; the lock is held until its processes end: {rest:?}"
-            );
+            eprintln!("ringraft: the command has exited; the lock is held until its processes end: {rest:?}");
             return;
         }
         for pid in rest.into_iter().filter(|pid| sent.is_none_or(|signal| ignores(*pid, signal))) {
@@ -210,7 +205,6 @@ impl<'a> Supervisor<'a> {
             signals::send(pid, signal);
         }
         if is_fatal {
-            self.is_interrupted = true;
             self.sent_to_all = (is_for_all || (asks_to_end && is_for_group)).then_some(signal);
             self.shared_signal = (!is_for_all).then_some(signal);
         }

@@ -152,6 +152,9 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
         }
         let (key, value) = self.split(line)?;
         let is_header = self.is_first && self.form == Form::Tsv && value.eq_ignore_ascii_case(b"value");
+        if is_header {
+            self.doubts.check_header()?;
+        }
         if !(is_header && self.doubts.drop_if(HEADER, false)) {
             self.queued.push_back((key, value));
         }

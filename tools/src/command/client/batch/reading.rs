@@ -117,6 +117,13 @@ impl<W: FnMut(String)> Doubts<W> {
         by_default
     }
 
+    /// Refuses a first row that looks like a header, unless a flag says what it is or an export can have written it.
+    pub(super) fn check_header(&self) -> Result<()> {
+        let is_said = self.reading.exact || self.reading.tidy;
+        ensure!(is_said || !self.drops, "{HEADER}: say --tidy to skip it, or --exact to store it");
+        Ok(())
+    }
+
     /// Refuses a line that is not UTF-8 unless its raw bytes may be intended, and warns of bytes that are rare in text.
     pub(super) fn check_bytes(&mut self, line: &[u8]) -> Result<()> {
         if line.contains(&b'\r') {

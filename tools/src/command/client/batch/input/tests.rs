@@ -191,6 +191,14 @@ fn what_is_ambiguous_gets_a_warning_and_a_flag_says_what_is_meant() {
 }
 
 #[test]
+fn the_header_of_a_spreadsheet_is_not_stored_unless_a_flag_says_so() {
+    let file = b"Key\tValue\r\na\t1\r\n";
+    assert!(read(file, "").0.starts_with("line 1: a header"), "{:?}", read(file, ""));
+    assert_eq!(read(file, "--tidy").0, "a→1");
+    assert_eq!(read(file, "--exact").0, "Key→Value|a→1");
+}
+
+#[test]
 fn a_first_line_that_fits_two_formats_gets_a_warning() {
     let file = b"only=/bin\t/usr/bin\n";
     let (found, warnings) = read(file, "");

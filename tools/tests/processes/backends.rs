@@ -151,7 +151,7 @@ fn reports_name_the_fallback_also_in_the_environment_of_another_node() {
 
 #[test]
 #[ignore = "needs root, to mount a file system"]
-fn an_overlay_that_ignores_flushes_is_named() {
+fn an_overlay_that_ignores_flushes_is_refused() {
     let _place = place();
     for (below, option, named) in
         [("true", "", None), ("true", ",volatile", Some("volatile")), ("mount -t tmpfs none b", "", Some("tmpfs"))]
@@ -160,7 +160,7 @@ fn an_overlay_that_ignores_flushes_is_named() {
         // As in a container, the mount of the upper layer is out of sight.
         let script = format!(
             "mkdir l b m; {below}; mkdir b/u b/w; mount -t overlay none -o lowerdir=l,upperdir=b/u,workdir=b/w{option} m
-            umount --lazy b || true; $0 doctor --seconds=1 --data-dir m; $0 bench --dir m --nodes=1 --rate=50 --warmup=0s --duration=1s"
+            umount --lazy b || true; $0 doctor --seconds=1 --data-dir m || true; $0 bench --dir m --nodes=1 --rate=50 --warmup=0s --duration=1s"
         );
         let output = Command::new("unshare")
             .args(["--mount", "sh", "-ec", &script])
@@ -168,9 +168,10 @@ fn an_overlay_that_ignores_flushes_is_named() {
             .current_dir(&dir)
             .output()
             .unwrap();
-        let said = text(&output);
+        let said = text(&output) + &String::from_utf8_lossy(&output.stderr);
         let lines: Vec<&str> = said.lines().filter(|line| line.contains("ignores flushes")).collect();
-        assert!(output.status.success() && lines.len() == named.map_or(0, |_| 2), "{output:?}");
+        assert_eq!(output.status.success(), named.is_none(), "{said}");
+        assert_eq!(lines.len().min(2), named.map_or(0, |_| 2), "both `doctor` and the node say it: {said}");
         assert!(lines.iter().all(|line| line.contains(named.unwrap())), "{said}");
     }
 }

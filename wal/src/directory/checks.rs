@@ -57,6 +57,18 @@ pub enum OpenError {
         /// The type of the file system.
         file_system: String,
     },
+    /// The file system reports flushes that it does not carry out.
+    #[error(
+        "{}: this is {file_system}, which ignores flushes, so a crash would lose acknowledged writes; put this directory \
+         on a volume that is backed by a disk",
+        directory.display()
+    )]
+    IgnoresFlushes {
+        /// The directory.
+        directory: PathBuf,
+        /// What kind of file system it is.
+        file_system: &'static str,
+    },
     /// The device wants larger blocks.
     #[error("{}: the disk has sectors of {device} bytes; {}", directory.display(), sector_remedy(*device))]
     Alignment {

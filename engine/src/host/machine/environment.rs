@@ -9,7 +9,7 @@ use std::{fs, io, thread};
 
 use glommio::GlommioError;
 use ringraft_wal::glommio::file_system_of;
-use ringraft_wal::{ignored_flushes, lacks_direct_io};
+use ringraft_wal::lacks_direct_io;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
@@ -103,18 +103,9 @@ pub(in crate::host) fn lack_of_direct_io(config: &NodeConfig) -> Option<String> 
     ))
 }
 
-/// Warnings about a shard's machine, for the log and for status reports: the fallback to epoll, and flushes that are
-/// ignored.
-pub(in crate::host) fn caveats(config: &NodeConfig, shard: u16, fallback: Option<&str>) -> Vec<String> {
-    let fallback =
-        fallback.map(|cause| format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}"));
-    let flushes = log_dir(config, shard).and_then(|log| ignored_flushes(&log)).map(|file_system| {
-        format!(
-            "the log is on {file_system}, which ignores flushes: a crash of the machine loses acknowledged writes, \
-             and latencies look too good. Put the data on a volume that is backed by a disk"
-        )
-    });
-    fallback.into_iter().chain(flushes).collect()
+/// The warning for the log and for status reports if a shard falls back to epoll.
+pub(in crate::host) fn fallback_caveat(cause: &str) -> String {
+    format!("the slower fallback on epoll runs in place of io_uring. Cause: {cause}")
 }
 
 /// The builder of an executor with the rings and buffers of a shard.

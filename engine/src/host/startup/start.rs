@@ -160,7 +160,7 @@ fn configure(shard: &mut Shard, number: u16, config: &ValidNodeConfig, fallback:
     shard.cpu_clock = Some(clock::cpu_us);
     shard.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
     shard.listen_address = config.listen_address(0); // every shard names the address of the first
-    shard.caveats = environment::caveats(config, number, fallback);
+    shard.caveats = fallback.map(environment::fallback_caveat).into_iter().collect();
 
     for caveat in &shard.caveats {
         warn!(shard = number, "{caveat}");

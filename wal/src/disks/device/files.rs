@@ -63,6 +63,10 @@ pub(crate) struct Backend {
 impl Backend {
     /// Checks that a log with such blocks can be written in the directory.
     pub(crate) fn new(host: Option<&'static dyn DiskHost>, dir: &Path, block_bytes: usize) -> Result<Self, OpenError> {
+        if let Some(file_system) = crate::directory::mounts::ignored_flushes(dir) {
+            return Err(OpenError::IgnoresFlushes { directory: dir.to_owned(), file_system });
+        }
+
         let backend = Self { host, is_polled: is_polled(dir), log_may_sleep: write_may_sleep(dir) };
         if backend.threads().is_none() || !lacks_direct_io(dir) {
             check_direct_io(dir, block_bytes)?;

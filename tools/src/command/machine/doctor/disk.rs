@@ -72,12 +72,11 @@ fn file_system(dir: &Path) -> Finding {
     };
     let text = format!("{kind} at {at} for {}", dir.display());
     let remedy = "put this directory on ext4 or XFS of a local disk";
-    let ignored =
-        ignored_flushes(dir).map(|name| format!(": {name} ignores flushes, so a crash loses acknowledged writes"));
+    let ignored = ignored_flushes(dir).map(|name| format!(": {name} ignores flushes, so a node does not start there"));
     let (level, loses) = match kind.as_str() {
         "ext4" | "xfs" => (Level::Ok, ""),
         "tmpfs" | "ramfs" => (Level::Bad, ", which lives in memory: a node does not start there"),
-        _ => (Level::Warn, ignored.as_deref().unwrap_or_default()),
+        _ => ignored.as_deref().map_or((Level::Warn, ""), |loses| (Level::Bad, loses)),
     };
     Finding::new(CHECK, level, format!("{text}{loses}"), remedy).with("type", kind)
 }

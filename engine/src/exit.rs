@@ -1,6 +1,7 @@
 //! How a node ends: one exit code per reason, so that scripts and supervisors need not read messages.
 //!
 //! Invariant: a code never changes its meaning; 64 and up keep clear of the shell's own codes and of a panic's (101).
+//! Code 72 was given up, and is never used again.
 //!
 //! | code | name | what happened | what to do |
 //! |---|---|---|---|
@@ -10,7 +11,6 @@
 //! | 66 | `IDENTITY_MISMATCH` | the data directory belongs to another cluster, node or configuration, or to none | correct the configuration or the directory |
 //! | 70 | `WAL_POISONED` | a write or a flush failed | check the disk, then restart: the node reads back what the disk holds |
 //! | 71 | `SHARD_STALLED` | a shard did not turn for `watchdog_ms` | restart; report it with the log |
-//! | 72 | `STATE_DIVERGED` | the state differs from the leader's at the same index | after a downgrade, start the newer binary; otherwise replace the replica |
 //! | 73 | `CANNOT_START` | io_uring, direct I/O, locked memory or an address is not available | `ringraft doctor` says which, and the remedy |
 //! | 74 | `LOCKED` | another process uses the data directory | stop it, or give this node a directory of its own |
 //! | 75 | `REMOVED` | the node was removed from the cluster | delete its data; to use the machine again, join with a new id |
@@ -28,8 +28,6 @@ pub const IDENTITY_MISMATCH: i32 = 66;
 pub const WAL_POISONED: i32 = 70;
 /// A shard makes no progress.
 pub const SHARD_STALLED: i32 = 71;
-/// A state that differs from the leader's.
-pub const STATE_DIVERGED: i32 = 72;
 /// The environment lacks something that the node needs.
 pub const CANNOT_START: i32 = 73;
 /// The data directory is in use.
@@ -39,14 +37,13 @@ pub const LOCKED: i32 = 74;
 pub const REMOVED: i32 = 75;
 
 /// Every reason with its name, for `--help`, the manual and messages about a node that ended.
-pub const TABLE: [(i32, &str, &str); 10] = [
+pub const TABLE: [(i32, &str, &str); 9] = [
     (OK, "OK", "stopped gracefully"),
     (USAGE, "USAGE", "wrong usage or invalid configuration"),
     (DATA_CORRUPT, "DATA_CORRUPT", "the log is damaged"),
     (IDENTITY_MISMATCH, "IDENTITY_MISMATCH", "the data directory belongs to another node or cluster"),
     (WAL_POISONED, "WAL_POISONED", "the disk failed a write or a flush"),
     (SHARD_STALLED, "SHARD_STALLED", "a shard made no progress"),
-    (STATE_DIVERGED, "STATE_DIVERGED", "this node's data differs from the leader's"),
     (CANNOT_START, "CANNOT_START", "this machine or container does not let the node start"),
     (LOCKED, "LOCKED", "another process uses the data directory"),
     (REMOVED, "REMOVED", "the node was removed from the cluster"),

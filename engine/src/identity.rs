@@ -30,8 +30,8 @@ use crate::shard::lifecycle::introductions::Kept;
 use crate::topology::{NODE_ID_MAX, Topology};
 
 /// Files that an interrupted creation may leave behind, also under their temporary names.
-const OWN_FILES: [&str; 7] =
-    [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, layout::PROTOCOL, "lost+found"];
+const OWN_FILES: [&str; 8] =
+    [RESTORING, FILE, LOCK, layout::TOPOLOGY, layout::INSTANCES, layout::PROTOCOL, layout::PROMISES, "lost+found"];
 
 /// The version of everything in the directory. A release refuses a directory with a higher one.
 ///
@@ -507,6 +507,7 @@ fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
 mod error;
 pub mod instances;
 mod joining;
+pub(crate) mod promises;
 pub mod protocol;
 
 /// Whether a start may create missing logs, given the flag `being_made` of its identity file.

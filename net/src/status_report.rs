@@ -8,6 +8,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::wire::{Conflict, ConflictCause};
+
 /// The state of one shard.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -59,6 +61,8 @@ pub struct ShardReport {
     /// The latest losses of acknowledged entries since this shard started, on this node and on the followers of its
     /// leaders.
     pub losses: Vec<LossReport>,
+    /// The nodes that hold acknowledged writes which the others may have lost, as far as this shard knows.
+    pub lost_writes: Vec<LostWritesReport>,
     /// Open client connections.
     pub clients: u64,
     /// Whether this shard's own flushes have stopped.
@@ -371,6 +375,14 @@ pub struct Counters {
     pub redis_keys_refused: u64,
 }
 
+impl ShardReport {
+    /// Whether this very shard keeps its copy, and takes no part in its groups.
+    #[must_use]
+    pub fn holds_lost_writes(&self) -> bool {
+        self.lost_writes.iter().any(|lost| lost.node == self.node)
+    }
+}
+
 /// Entries that a node had acknowledged and does not hold any more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -393,6 +405,44 @@ impl fmt::Display for LossReport {
             "node {node} lost entries {first_index} to {last_index} of group {group}, which its disk had reported as \
              flushed; its leader sends them again, and until then the node does not vote. Its disk, or what lies below \
              it, does not keep flushed writes when the power fails: repair that, or replace the node"
+        )
+    }
+}
+
+/// A node that keeps its copy of a group until an operator decides, because the leader's data contradicts it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LostWritesReport {
+    /// The node that holds the writes.
+    pub node: u64,
+    /// What that node has found.
+    pub conflict: Conflict,
+}
+
+impl fmt::Display for LostWritesReport {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { node, conflict: Conflict { group, index, cause } } = self;
+        match cause {
+            ConflictCause::OtherEntries => write!(
+                formatter,
+                "acknowledged writes were lost, and node {node} holds them: the leader of group {group} has other entries \
+                 at index {index}"
+            ),
+            ConflictCause::OtherState => write!(
+                formatter,
+                "acknowledged writes were lost, and node {node} holds them, unless its own copy is faulty: its state of \
+                 group {group} differs from the leader's at index {index}"
+            ),
+            ConflictCause::NotComparable => write!(
+                formatter,
+                "acknowledged writes were probably lost, and node {node} holds them: an older copy of another node has \
+                 voted, and the leader of group {group} no longer has entry {index} to compare"
+            ),
+        }?;
+        write!(
+            formatter,
+            ". That shard of node {node} keeps its copy and takes no part until you decide. See \"Acknowledged writes were \
+             lost\" in recovery.md"
         )
     }
 }
@@ -421,7 +471,7 @@ pub struct RoomReport {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RepairProgress {
-    /// `asking` while the shard has no replicas, then `filling`.
+    /// `asking` while the shard takes no part in its groups, then `filling`.
     pub stage: String,
     /// The nodes whose answers are missing.
     pub waits_for: Vec<u64>,

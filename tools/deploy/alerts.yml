@@ -90,11 +90,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} does not complete flushes."
+      - alert: RingraftWritesLost
+        expr: ringraft_lost_writes_holder > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Acknowledged writes were lost, and node {{ $value }} holds them. `ringraft status` says more."
       - alert: RingraftDiskDamaged
         expr: increase(ringraft_damages_found_total[1h]) > 0 or max_over_time(ringraft_repairing_shards[1h]) > 0 or increase(ringraft_repairs_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has found damaged files. Check its disk."
+          summary: "{{ $labels.instance }} has found damaged files, or an older copy of its log. Check its disk."
       - alert: RingraftRepairWaits
         expr: ringraft_repairing_shards > 0 or ringraft_damaged_files > 0
         for: 15m

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rolls a cluster under load from one release to the next, node by node, and one node back and forth again.
+# Rolls a cluster under load from one release to the next, node by node, and checks that there is no way back.
 #   tools/tests/upgrade.sh BEFORE [AFTER]
 # BEFORE and AFTER are `ringraft` binaries; AFTER is the release build of this tree unless it is named.
 # No operation may fail, and locks keep their length. tools/tests/releases/build.sh builds a release.
@@ -28,12 +28,16 @@ node_release() { # node_release ID
 print(next(shard["release"] for shard in json.load(sys.stdin)["shards"] if shard["node"] == int(sys.argv[1])))' "$1"
 }
 
-# Stops one node gracefully and starts it with another binary; returns when the cluster serves.
-roll() { # roll ID BINARY
+# Stops one node gracefully.
+stop() { # stop ID
     local pid
     pid=$(node_pid "$1")
     kill -TERM "$pid"
     timeout 60 tail --pid "$pid" --sleep-interval 0.05 --follow /dev/null
+}
+
+# Starts the stopped node with this binary; returns when the cluster serves.
+start() { # start ID BINARY
     "$2" cluster start --dir "$cluster" >/dev/null
     "$after" wait --healthy --timeout-ms 60000 --dir "$cluster" >/dev/null
 
@@ -82,15 +86,20 @@ for binary in "$before" "$after"; do
 done
 
 for id in 1 2 3; do
-    roll "$id" "$after"
+    stop "$id"
+    start "$id" "$after"
     locks check
     echo "node $id runs the new release"
 done
 
-# The way back needs no preparation either: the old binary gets the data directory as the new one has left it.
-roll 2 "$before"
-echo 'node 2 runs BEFORE again'
-roll 2 "$after"
+# The old binary would misread what the new one writes, so it must refuse the data directory.
+stop 2
+if refusal=$("$before" cluster start --dir "$cluster" 2>&1); then
+    echo 'BEFORE starts on a directory of AFTER' >&2
+    exit 1
+fi
+grep --quiet 'format' <<<"$refusal" || { echo "$refusal" >&2; exit 1; }
+start 2 "$after"
 
 touch "$directory/rolled"
 for number in "${!loads[@]}"; do

@@ -51,7 +51,7 @@ pub use directory::opening;
 pub use disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileName, FileNumber, Ticket};
 pub use disks::{device as glommio, mem};
 pub use error::{ReadError, SnapshotError, WalError};
-pub use format::reach::{FILE_NAME as REACH_FILE_NAME, Reach};
+pub use format::reach::{FILE_NAME as REACH_FILE_NAME, REMARK_BYTES_MAX, Reach};
 pub use format::record::{Beginning, HardState, SnapshotMark};
 pub use format::{batch, meta, record};
 pub use read::reader::{ReadDone, ReadTicket};

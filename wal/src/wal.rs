@@ -202,7 +202,7 @@ impl Wal {
             poison: None,
             refused: Vec::new(),
             repeats_refused: false,
-            reach: ReachNotes::after(recovered.reach),
+            reach: ReachNotes::after(recovered.reach, recovered.remark),
             reader: EntryReader::default(),
             scrub: SegmentScrub::default(),
             snapshot_files: SnapshotFiles::default(),

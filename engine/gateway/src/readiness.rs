@@ -76,7 +76,7 @@ impl Findings {
             faults.push(String::from("flushes are far slower than on the other nodes"));
         }
         if view.repairing {
-            faults.push(String::from("a shard repairs its damaged log"));
+            faults.push(String::from("a shard repairs its log"));
         }
         if view.replicas.is_empty() {
             faults.push(String::from("this node has no replicas"));

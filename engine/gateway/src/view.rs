@@ -53,7 +53,7 @@ pub struct ClusterView {
     pub disk_stalled: bool,
     /// Whether flushes of one of its shards are far slower than those of the other nodes.
     pub disk_slow: bool,
-    /// Whether one of its shards repairs a damaged log.
+    /// Whether one of its shards repairs its log.
     pub repairing: bool,
 }
 

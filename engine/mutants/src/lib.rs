@@ -172,6 +172,7 @@ mutants! {
     LeaderWaitsForOwnDisk, "leader-waits-for-own-disk", "no commit round begins while the leader's own disk pauses";
     FullLinkExcusesLeader, "full-link-excuses-leader", "a leader behind a slow link stays, because a link that is full is not judged";
     IdleLinksCompared, "idle-links-compared", "a leader hands over to peers whose links are as slow, because theirs are idle";
+    OlderCopyVotes, "older-copy-votes", "an older copy of a node takes part, although a peer remembers a later position of its log";
     SpareReplicaCircles, "spare-replica-circles", "a node with one replica more than another gives it away, and so the moves never end";
     OnlyNodesEven, "only-nodes-even", "the placement `even` evens out the nodes, and leaves a whole shard on one core";
     BalanceBeforeZones, "balance-before-zones", "a move for balance puts the majority of a group into one zone";

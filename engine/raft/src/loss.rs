@@ -26,13 +26,14 @@
 //!
 //! Not covered: a leader that is gone before its first heartbeat arrives (a restarted voter waits for one for
 //! `election_ticks_min`); entries that were acknowledged to earlier leaders only; a vote that was lost with the same
-//! flush.
+//! flush. The host covers these, if any peer remembers how far the log went: see [`RaftCore::keep_forgotten_promises`].
 //!
 //! Deliberately absent: the record that preserves the vote restriction across a restart. The host writes it.
 
 use crate::{
     core::RaftCore,
     ids::{EntryId, Index, NodeId},
+    message::HardState,
     ready::Loss,
     role::{Follower, RoleState},
 };
@@ -60,6 +61,23 @@ impl RaftCore {
         self.outbox.losses.push(loss);
         self.lost = Some(loss);
         true
+    }
+
+    /// Takes over the bounds of what this replica may have promised in a log that is gone: it acts on `stored`, unless
+    /// it knows a later term or has voted in that one, and votes for no log that ends before `floor`. The next `Ready`
+    /// has what must be persisted.
+    pub fn keep_forgotten_promises(&mut self, stored: Option<HardState>, floor: EntryId) {
+        self.step_down();
+        if let Some(stored) = stored.filter(|stored| stored.current_term >= self.hard_state.current_term) {
+            self.become_follower(stored.current_term, None);
+            self.hard_state.voted_for = self.hard_state.voted_for.or(stored.voted_for);
+        }
+
+        if floor > self.votes_from {
+            self.votes_from = floor;
+            self.outbox.votes_from = Some(floor);
+        }
+        self.check();
     }
 
     /// `peer` has discarded its log, and keeps its promises by other means. Its acknowledgements no longer count.

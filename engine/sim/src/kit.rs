@@ -64,6 +64,9 @@ impl TestShard {
             moved = true;
         }
         self.shard.turn();
+        if let Some(conflict) = self.shard.conflict() {
+            return Err(format!("the shard keeps its copy: {conflict:?}"));
+        }
         if let Some(fatal) = self.shard.fatal() {
             return Err(fatal.to_string());
         }

@@ -23,6 +23,7 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     // In a random plan, a snapshot or a new leader can rescue the follower before the run ends.
     ("lost-tail", &[Mutant::LossIgnored]),
     // One random plan in three hundred is like each of these.
+    ("older-copies", &[Mutant::OlderCopyVotes]),
     ("stale-tail", &[Mutant::StaleTailStays]),
     ("stranded-replica", &[Mutant::StrandedForEver]),
     ("interrupted-restore", &[Mutant::RestoreUnmarked]),

@@ -254,6 +254,19 @@ pub(crate) enum FaultAction {
         node: usize,
         down_us: u64,
     },
+    /// The node's files are copied, while it runs or is down, and it is put back to that copy `age_us` later. Meanwhile
+    /// another node may be stopped, so that this one is needed for every commit.
+    Copy {
+        target: FaultTarget,
+        age_us: u64,
+        stops_first: bool,
+        stops_another: bool,
+    },
+    /// This node loses power, and gets the files of its copy.
+    PutBack {
+        node: usize,
+        down_us: u64,
+    },
     /// The handicap of the plan begins, or goes on with its next period.
     Handicap,
     /// The operator is to add, remove or replace a node.
@@ -536,6 +549,12 @@ fn draw_disk_fault(fault: Fault, target: FaultTarget, for_us: u64, random: &mut 
             let aside_us = if random.chance(700_000) { random.magnitude(50_000, 2_000_000) } else { 0 };
             FaultAction::Lie { target, aside_us, down_us: random.magnitude(1_000, 200_000) }
         }
+        Fault::OlderCopy => FaultAction::Copy {
+            target,
+            age_us: random.magnitude(1_000, 15_000_000),
+            stops_first: random.chance(300_000),
+            stops_another: random.chance(500_000),
+        },
         Fault::Wipe => FaultAction::Wipe { target },
         Fault::DeadDisk => FaultAction::DeadDisk { target },
         _ => FaultAction::StallForEver { target },

@@ -15,6 +15,7 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
 use ringraft_engine::data_dir::Layout;
+use ringraft_engine::ports::promise_record::PromiseRecord;
 use ringraft_engine::server::{AcceptedConnection, OutgoingBuffer, SenderId, ShardServer, To};
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::board::{NodeBoard, Save};
@@ -105,6 +106,12 @@ pub(crate) struct SimNode {
     pub(crate) has_kept_shards: bool,
     /// The contents of the node's file `protocol.json`, once it has changed that file.
     pub(crate) protocol: Option<ringraft_net::wire::OldestProtocol>,
+    /// The contents of the node's file `promises.json`.
+    pub(crate) promises: PromiseRecord,
+    /// The losses of flushed writes that no peer is to notice. Each gives the node's logs another id.
+    pub(crate) unwitnessed_losses: u64,
+    /// An earlier state of the node's files, which it will be put back to.
+    pub(crate) copy: Option<Box<NodeCopy>>,
     /// The contents of the node's file `BUDGET`.
     pub(crate) budget_before: u64,
     /// The contents of the node's file `DRAINED`.
@@ -182,6 +189,9 @@ impl SimNode {
             has_kept_shards: false,
             is_drained: false,
             protocol: None,
+            promises: PromiseRecord::default(),
+            unwitnessed_losses: 0,
+            copy: None,
             budget_before: 0,
             trouble: DiskTrouble::default(),
             state: SimNodeState::Down,
@@ -277,6 +287,19 @@ impl SimNode {
     pub(crate) fn is_well(&self) -> bool {
         self.state == SimNodeState::Running && self.trouble.stalled_until_us != u64::MAX
     }
+}
+
+/// The files of a node at one moment. The fields are those of [`SimNode`].
+pub(crate) struct NodeCopy {
+    pub(crate) taken_us: u64,
+    pub(crate) media: Vec<Medium>,
+    pub(crate) protocol: Option<ringraft_net::wire::OldestProtocol>,
+    pub(crate) promises: PromiseRecord,
+    pub(crate) budget_before: u64,
+    pub(crate) is_drained: bool,
+    pub(crate) others: Kept,
+    pub(crate) kept: Arc<Topology>,
+    pub(crate) access: Option<(u64, Vec<u8>)>,
 }
 
 /// A process: its shards' executors.

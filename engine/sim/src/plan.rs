@@ -240,6 +240,7 @@ impl RunPlan {
         }
         growth::draw(&mut plan);
         placement::draw(&mut plan);
+        members::draw_older_copies(&mut plan);
         plan
     }
 
@@ -388,7 +389,7 @@ impl RunPlan {
 
 fn draw_faults(plan: &mut RunPlan, random: &mut Random) {
     let switch = |fault: &Fault| match fault {
-        Fault::InsideChange | Fault::LyingDisk | Fault::LateAnswers => 0, // drawn below
+        Fault::InsideChange | Fault::LyingDisk | Fault::LateAnswers | Fault::OlderCopy => 0, // drawn below
         fault if random.chance(450_000) => fault.weight(),
         _ => 0,
     };

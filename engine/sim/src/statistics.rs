@@ -115,6 +115,8 @@ counters! {
     lies;
     /// Times that a node learnt of such a loss.
     losses_told;
+    /// Times that a node was put back to an older copy.
+    copies_put_back;
     /// Injected silent corruptions.
     damages;
     /// Damaged files that a running shard found.

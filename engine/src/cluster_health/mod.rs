@@ -195,7 +195,8 @@ impl ClusterReport {
             (self.nodes_where(|shard| shard.stopping), "is stopping"),
             (self.nodes_where(|shard| shard.wal.full), "has a full disk"),
             (self.nodes_where(|shard| shard.disk_stalled), "has a disk that does not answer"),
-            (self.nodes_where(|shard| shard.repair.is_some()), "repairs a damaged log"),
+            (self.nodes_where(|shard| shard.repair.is_some()), "repairs its log"),
+            (self.holders_of_lost_writes(), "holds acknowledged writes that the others have lost"),
             (self.nodes_where(|shard| !shard.damaged_files.is_empty()), "replaces a damaged file"),
         ] {
             problems.extend(nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")));

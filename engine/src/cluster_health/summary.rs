@@ -105,6 +105,12 @@ impl ClusterReport {
         reported.collect()
     }
 
+    /// The nodes that keep their copy because it holds acknowledged writes, whether they answer or not.
+    #[must_use]
+    pub fn holders_of_lost_writes(&self) -> BTreeSet<u64> {
+        self.shards.iter().flat_map(|shard| &shard.lost_writes).map(|lost| lost.node).collect()
+    }
+
     /// Lists the groups without a leader and the shards that do not answer, for an error message.
     #[must_use]
     pub fn why_not_serving(&self, unserved: &[u32]) -> String {

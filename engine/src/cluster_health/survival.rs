@@ -118,7 +118,8 @@ fn dependable_voters(voters: impl Iterator<Item = u64>, replicas: &Replicas<'_>)
 /// Whether a replica could vote, acknowledge entries and lead, now and in a moment.
 fn is_working(shard: &ShardReport, replica: &ReplicaReport) -> bool {
     let can_write = !shard.wal.full && !shard.disk_stalled;
-    let takes_part = shard.missing_founders.is_empty() && shard.repair.is_none() && !shard.stopping;
+    let takes_part =
+        shard.missing_founders.is_empty() && shard.repair.is_none() && !shard.holds_lost_writes() && !shard.stopping;
     replica.serving && can_write && takes_part
 }
 

@@ -16,6 +16,7 @@ use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, Switch};
 use crate::address::Address;
 use crate::background::CopyLimits;
 use crate::limits::Limits;
+use crate::ports::promise_record::PromiseRecord;
 use crate::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use crate::shard::board::{Reloaded, Services};
 use crate::shard::{FIRST_ELECTION_TICKS, SecuritySettings, ShardSettings, WatchSettings};
@@ -465,6 +466,8 @@ impl ValidNodeConfig {
             report_ticks: self.ticks(REPORT_MS),
             first_election_ticks: FIRST_ELECTION_TICKS,
             incarnation,
+            log_id: 0,
+            promises: PromiseRecord::default(),
             security: SecuritySettings { cluster: self.cluster_id.0, tls: self.tls, random: None },
             script_time: None,
             live: self.live(),

@@ -24,6 +24,8 @@ pub const TOPOLOGY: &str = "topology.json";
 pub const INSTANCES: &str = "instances.json";
 /// The oldest protocol version that any member speaks, as far as the node knows.
 pub const PROTOCOL: &str = "protocol.json";
+/// The generations of the logs, the peers that were away at a start, and the writes that are known to be lost.
+pub const PROMISES: &str = "promises.json";
 /// The newest users and permissions that the node knows.
 pub const ACCESS: &str = "access.json";
 /// Holds the last memory budget within which the node's replicas fitted, in bytes; 0 for none.

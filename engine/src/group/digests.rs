@@ -3,11 +3,10 @@
 //! Replicas that are busy are compared at checkpoints, and quiet ones at their latest entry.
 //! An applied entry costs one store, and one more if it is a checkpoint.
 //! Invariant: two replicas of a group that applied the same index have the same hash; if not, one of them is wrong and
-//! the follower stops (etcd 3.5 postmortem: detection is always on).
+//! the follower stops taking part (etcd 3.5 postmortem: detection is always on).
 
+use ringraft_net::wire::{Conflict, ConflictCause};
 use ringraft_raft::{GroupId, Index};
-
-use crate::ports::fatal::Fatal;
 
 /// Entries between two checkpoints.
 pub(crate) const CHECKPOINT_ENTRIES: u64 = 64;
@@ -50,11 +49,11 @@ impl Digests {
     ///
     /// # Errors
     /// The hashes differ.
-    pub(crate) fn compare(&self, group: GroupId, index: Index, there: u64) -> Result<bool, Fatal> {
+    pub(crate) fn compare(&self, group: GroupId, index: Index, there: u64) -> Result<bool, Conflict> {
         let (own_index, here) = if index == self.latest.0 { self.latest } else { self.ring[slot(index)] };
         let is_comparable = own_index == index && index > 0;
         if is_comparable && here != there {
-            return Err(Fatal::Diverged { group: group.0, index, here, there });
+            return Err(Conflict { group: group.0, index, cause: ConflictCause::OtherState });
         }
         Ok(is_comparable)
     }
@@ -81,7 +80,7 @@ mod tests {
         assert_eq!(digests.compare(GroupId(1), index, index * 3), Ok(true));
         assert_eq!(
             digests.compare(GroupId(1), index, 1),
-            Err(Fatal::Diverged { group: 1, index, here: index * 3, there: 1 })
+            Err(Conflict { group: 1, index, cause: ConflictCause::OtherState })
         );
         assert_eq!(digests.compare(GroupId(1), index + CHECKPOINT_ENTRIES, 1), Ok(false), "not applied yet");
         digests.note(index + 1, 7);

@@ -59,11 +59,12 @@ pub(crate) mod writes;
 
 use ringraft_net::wire::{AdminReply, LogTimeReading, Pins, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{
-    EntryId, GroupId, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Reluctance, Role,
+    EntryId, GroupId, HardState, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Reluctance, Role,
 };
 use ringraft_wal::{Durable, ReadTicket, SnapshotDone};
 
 use self::apply::AppliedState;
+use self::catch_up::CatchUp;
 use self::leadership::{LeaderChange, Leadership};
 use self::membership::driver::MembershipDriver;
 use self::memory::Footprint;
@@ -388,7 +389,7 @@ impl Group {
 
             // No record is new, or the core has rejected them. It may still have an answer or a new commit index.
             Ok(None) => self.advance(Input::Nothing, io),
-            Err(fatal) => io.storage.fail(fatal),
+            Err(conflict) => io.conflict = Some(conflict),
         }
         Ok(())
     }
@@ -407,8 +408,8 @@ impl Group {
         let input = match self.replication.step_append(from, append) {
             Ok(Some(start)) => Input::Records(&records[start..taken_bytes]),
             Ok(None) => Input::Nothing,
-            Err(fatal) => {
-                io.storage.fail(fatal);
+            Err(conflict) => {
+                io.conflict = Some(conflict);
                 return;
             }
         };
@@ -635,10 +636,10 @@ impl Group {
 impl Group {
     /// Takes a chunk of a leader's snapshot.
     pub(crate) fn on_snapshot_piece(&mut self, from: NodeId, piece: &SnapshotPiece, chunk: &[u8], io: &mut Io) {
-        // A snapshot that contradicts a committed entry stops the node, before it can replace the log.
+        // A snapshot that contradicts a committed entry must not replace the log.
         let last = EntryId { term: piece.last_term, index: piece.last_index };
-        if let Err(fatal) = self.replication.check_committed(from, piece.term, [last]) {
-            io.storage.fail(fatal);
+        if let Err(conflict) = self.replication.check_committed(piece.term, [last]) {
+            io.conflict = Some(conflict);
             return;
         }
 
@@ -702,6 +703,28 @@ impl Group {
     pub(crate) fn on_log_discarded(&mut self, peer: NodeId, io: &mut Io) {
         self.on_unreachable(peer, io);
         self.replication.core.forget_log_of(peer);
+    }
+}
+
+/// A log that cannot be trusted (`shard/witness/`).
+impl Group {
+    /// Stops leading and serving, until a leader has shown that this replica has caught up.
+    pub(crate) fn withdraw(&mut self, io: &mut Io) {
+        self.replication.core.step_down();
+        self.state.catch_up = CatchUp::default();
+        self.advance(Input::Nothing, io);
+    }
+
+    /// Takes over the bounds of what this replica may have promised and forgotten. Returns whether the log has accepted
+    /// them. Otherwise it lacks space, and the call must be repeated.
+    pub(crate) fn keep_forgotten_promises(&mut self, stored: Option<HardState>, floor: EntryId, io: &mut Io) -> bool {
+        if !io.storage.wal.has_room_for_hard_state() {
+            return false;
+        }
+
+        self.replication.core.keep_forgotten_promises(stored, floor);
+        self.advance(Input::Nothing, io);
+        !self.replication.has_unwritten_loss_note()
     }
 }
 

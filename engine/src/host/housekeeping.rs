@@ -167,6 +167,7 @@ fn write(save: &Save, node: &NodeContext) -> io::Result<()> {
     match save {
         Save::Instances(kept) => instances::write(directory, kept)?,
         Save::Protocol(oldest) => protocol::write(directory, *oldest)?,
+        Save::Promises(record) => crate::identity::promises::write(directory, record)?,
         Save::Admission => {
             finish_introduction(directory).map_err(io::Error::other)?;
             info!("enough nodes of this new cluster have met: it starts to serve");

@@ -178,7 +178,6 @@ impl HostError {
             Self::Start { exit_code, .. } => *exit_code,
             Self::Fatal { fatal: Fatal::Wal(_), .. } => exit::WAL_POISONED,
             Self::Fatal { fatal: Fatal::Unreadable { .. } | Fatal::Topology(_), .. } => exit::DATA_CORRUPT,
-            Self::Fatal { fatal: Fatal::Diverged { .. } | Fatal::Conflict { .. }, .. } => exit::STATE_DIVERGED,
         }
     }
 }
@@ -385,6 +384,7 @@ impl NodeContext {
         let board = NodeBoard::new(Arc::new(topology)).with_services(config.services());
         let mut board = board.with_introductions(introductions);
         board.recall_protocol(kept_protocol(&data_directory));
+        board.recall_promises(crate::identity::promises::read(&data_directory)?);
         board.resources_mut().memory_budget_bytes = config.memory_budget_bytes();
         board.zone.clone_from(&config.zone.0);
         let budget_before = std::fs::read_to_string(data_directory.join(layout::BUDGET)).unwrap_or_default();

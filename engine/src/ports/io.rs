@@ -101,6 +101,8 @@ pub(crate) struct Io {
     pub(crate) snapshots: Budget,
     pub(crate) capacity: Capacity,
     pub(crate) losses: Losses,
+    /// A replica has just found that its leader contradicts it. The shard takes this after each frame.
+    pub(crate) conflict: Option<wire::Conflict>,
     pub(crate) warnings: Warnings,
     /// The latest [`Now::clock_us`] that the host reported.
     pub(crate) now_us: u64,

@@ -19,6 +19,7 @@ pub mod losses;
 pub(crate) mod peer_table;
 pub mod peers;
 mod promise;
+pub mod promise_record;
 pub(crate) mod protocol_error;
 
 #[cfg_attr(feature = "mutants", path = "planted.rs")]

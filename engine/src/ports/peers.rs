@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use ringraft_net::link::Outgoing;
 use ringraft_net::wire;
-use ringraft_net::wire::HealthReport;
+use ringraft_net::wire::{HealthReport, LogPosition};
 use ringraft_raft::{GroupId, Message, NodeId};
 
 use super::cluster_protocol::{ClusterProtocol, Sighting};
@@ -32,6 +32,22 @@ struct Peer {
     promise: LeasePromise,
     /// The groups whose last frame of entries or snapshot data was dropped because the queue was full.
     crowded_out: BTreeSet<GroupId>,
+    /// The position of this shard's log that was last sent on this link.
+    told: Option<LogPosition>,
+}
+
+impl Peer {
+    /// Queues `position`, unless this link has carried it already.
+    fn tell(&mut self, position: Option<LogPosition>) {
+        if let Some(position) = position
+            && self.told != Some(position)
+            && self.protocol >= wire::WITNESS_SINCE
+            && self.outgoing.push(|out| _ = position.append_frame(out))
+        {
+            self.told = Some(position);
+            self.dirty = true;
+        }
+    }
 }
 
 /// A duplicate node is reported for this long after it was last seen.
@@ -51,6 +67,10 @@ pub struct Peers {
     pub(crate) table: PeerTable,
     /// The oldest protocol version of all members, linked or not.
     pub(crate) cluster_protocol: ClusterProtocol,
+    /// How far this shard's log is durable, if the peers may be told (`shard/witness/`).
+    pub(crate) position: Option<LogPosition>,
+    /// The replicas send no Raft messages, as if they were cut off.
+    pub(crate) is_muted: bool,
 }
 
 impl Peers {
@@ -63,6 +83,8 @@ impl Peers {
             dropped_before: 0,
             table: PeerTable::default(),
             cluster_protocol: ClusterProtocol::default(),
+            position: None,
+            is_muted: false,
         };
         nodes.into_iter().for_each(|node| peers.add(node));
         peers
@@ -81,6 +103,7 @@ impl Peers {
             double_us: 0,
             promise: LeasePromise::default(),
             crowded_out: BTreeSet::new(),
+            told: None,
         });
     }
 
@@ -167,6 +190,7 @@ impl Peers {
         if let Some(peer) = self.find(node) {
             peer.connected = false;
             peer.dirty = false;
+            peer.told = None;
             peer.outgoing.disconnected();
             peer.heartbeats.clear();
         }
@@ -240,6 +264,13 @@ impl Peers {
     /// Queues a message without entries. Heartbeats and their answers wait for [`Peers::end_turn`].
     pub(crate) fn send(&mut self, to: NodeId, group: GroupId, message: &Message) {
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.node == to && peer.connected) else { return };
+        if self.is_muted {
+            return;
+        }
+
+        // The message may be a vote or an acknowledgement. Whoever gets that promise also learns where it is stored.
+        peer.tell(self.position);
+
         peer.dirty |= match convert::to_wire(group, message) {
             Some(message) => peer.outgoing.push(|out| _ = message.append_frame(out)),
             None => {
@@ -247,6 +278,13 @@ impl Peers {
                 peer.heartbeats.take(group, &message, &mut peer.outgoing)
             }
         };
+    }
+
+    /// Tells the position of the log to the peers that have not got it with a message.
+    pub(crate) fn tell_position(&mut self) {
+        for peer in self.peers.iter_mut().filter(|peer| peer.connected) {
+            peer.tell(self.position);
+        }
     }
 
     /// Queues the heartbeats and responses batched in this turn.

@@ -54,7 +54,7 @@ use ringraft_net::protocols::Opening;
 use ringraft_net::redis;
 use ringraft_net::redis::INLINE_BYTES_MAX;
 use ringraft_net::tls::{Proven, TokenError};
-use ringraft_net::wire::{FOLLOWS_SHARDS, Hello, Introduction, RefusalCode, Role};
+use ringraft_net::wire::{FOLLOWS_SHARDS, Hello, Introduction, RefusalCode, Role, WITNESS_SINCE};
 use ringraft_raft::NodeId;
 
 use super::connection_limits::{HANDSHAKES_MAX, PartialFrameId};
@@ -416,6 +416,12 @@ impl<L: Clone> ShardServer<L> {
                 }
             }
             self.open_link(connection, node, now_us);
+
+            // The testimony goes in front of the `Welcome`, so that the peer has it before it can send a promise.
+            if hello.protocol >= WITNESS_SINCE {
+                let testimony_bytes = self.shard.testimony_for(node).append_frame(answer);
+                answer.rotate_right(testimony_bytes);
+            }
         }
 
         // Any bytes behind the handshake stay in the buffer for `received`.

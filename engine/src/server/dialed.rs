@@ -22,7 +22,7 @@ use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Dialer, HandshakeError};
 use ringraft_net::limits::Limits;
 use ringraft_net::link::Backoff;
-use ringraft_net::wire::{PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode, Tagged};
+use ringraft_net::wire::{Bulletin, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode, Tagged, Testimony};
 use ringraft_raft::NodeId;
 
 use super::send_buffers::Unsent;
@@ -316,20 +316,24 @@ impl<L: Clone> ShardServer<L> {
 
     /// Processes all handshake bytes received so far on a dialed connection.
     pub fn answered(&mut self, id: SenderId, mut received: &[u8], board: &mut NodeBoard) -> AfterGreeting {
+        // A bulletin may precede a refusal, and a testimony a `Welcome`.
+        let mut testimony = Testimony::default();
         match frame::parse(received, &Limits::PEER) {
             Ok(None) => return AfterGreeting::Read,
-            Ok(Some(first))
-                if first.kind == FrameKind::Report
-                    && let Ok(Tagged::Bulletin(bulletin)) = Tagged::read(&first) =>
-            {
-                let is_at_home = |sender: &mut Sender<L>| matches!(&sender.stage, DialStage::Trying(attempt) if attempt.name == sender.address);
-                if self.shard.topology().node(id.node).is_some() && self.sender(id).is_some_and(is_at_home) {
-                    self.shard.on_bulletin(&bulletin, board);
+            Ok(Some(first)) if first.kind == FrameKind::Report => match Tagged::read(&first) {
+                Ok(Tagged::Bulletin(bulletin)) => {
+                    self.take_bulletin(id, &bulletin, board);
+                    received = &received[first.total_bytes..];
                 }
-                received = &received[first.total_bytes..];
-            }
+                Ok(Tagged::Testimony(given)) => {
+                    testimony = given;
+                    received = &received[first.total_bytes..];
+                }
+                _ => {}
+            },
             _ => {}
         }
+
         let Some(sender) = self.sender(id) else { return AfterGreeting::Over };
         let DialStage::Trying(attempt) = &mut sender.stage else { return AfterGreeting::Over };
         let Some((link, dialer)) = &attempt.greeting else { return AfterGreeting::Over };
@@ -347,6 +351,7 @@ impl<L: Clone> ShardServer<L> {
                     return AfterGreeting::Over;
                 }
                 sender.stage = DialStage::Up(link, name.clone());
+                self.shard.peer_testifies(id.node, &testimony);
                 self.shard.peer_connected(id.node, protocol);
                 self.notify(Notice::Linked { node: id.node, address: name });
                 AfterGreeting::Up
@@ -355,6 +360,14 @@ impl<L: Clone> ShardServer<L> {
                 self.failed(id, error, board);
                 AfterGreeting::Over
             }
+        }
+    }
+
+    /// Passes a bulletin on to the shard, if it comes from the address that the topology has for its node.
+    fn take_bulletin(&mut self, id: SenderId, bulletin: &Bulletin, board: &mut NodeBoard) {
+        let is_at_home = |sender: &mut Sender<L>| matches!(&sender.stage, DialStage::Trying(attempt) if attempt.name == sender.address);
+        if self.shard.topology().node(id.node).is_some() && self.sender(id).is_some_and(is_at_home) {
+            self.shard.on_bulletin(bulletin, board);
         }
     }
 

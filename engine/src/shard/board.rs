@@ -34,6 +34,7 @@ use crate::capacity::memory::{MemoryUse, loadable_bytes};
 use crate::metrics::ShardSample;
 use crate::metrics::record::Transition;
 use crate::ports::cluster_protocol::ClusterProtocol;
+use crate::ports::promise_record::PromiseRecord;
 use crate::ports::settings::LiveSettings;
 use crate::ports::views::MembershipView;
 use crate::topology::{GroupReport, Topology};
@@ -203,6 +204,8 @@ pub struct NodeBoard {
     pub(crate) is_drained: bool,
     /// The oldest protocol version of the members, as far as any shard knows it.
     pub(super) cluster_protocol: ClusterProtocol,
+    /// What the shards want in `promises.json`.
+    pub(crate) promises: PromiseRecord,
     pub(super) saved: Saved,
     /// The node was asked to stop. It may still serve for its `stop_delay_ms`.
     pub(crate) is_stopping: bool,
@@ -244,6 +247,7 @@ impl NodeBoard {
             zone: String::new(),
             is_drained: false,
             cluster_protocol: ClusterProtocol::default(),
+            promises: PromiseRecord::default(),
             is_stopping: false,
         }
     }

@@ -27,7 +27,7 @@ impl Shard {
         self.fitness.is_drained = board.is_drained;
         self.io.peers.table.last_resorts = Arc::clone(&board.last_resorts);
         if is_source {
-            let topology = match self.repair.lacks(CONTROL_GROUP) {
+            let topology = match self.repair.asks_about(CONTROL_GROUP) {
                 false => self.control.lead.read_topology(&mut port!(self)),
                 true => self.control.reported_topology(&self.settings).cloned(),
             };
@@ -43,6 +43,8 @@ impl Shard {
         }
         links::observe_protocols(Some(board.cluster_protocol), &mut port!(self));
         board.cluster_protocol.merge(self.io.peers.cluster_protocol);
+        let is_saved = board.is_promise_record_saved();
+        self.witness.exchange(&mut board.promises, is_saved, !self.repair.is_log_new(), &self.settings);
         self.founding.follow(board.introductions(), self.ticks);
         let stays = self.settings.topology.node(self.settings.node).is_some_and(|node| node.is_placeable());
         for (group, to) in board.take_transfer_requests(self.settings.shard) {
@@ -133,7 +135,7 @@ impl Shard {
     }
 
     fn follow_topology(&mut self) {
-        if !self.is_removed() {
+        if !self.is_removed() && !self.is_set_aside() {
             self.replicas.follow_topology(&self.control.leaders, |group| self.repair.lacks(group), &mut port!(self));
         }
     }

@@ -3,10 +3,11 @@
 use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::limits::Limits;
 use ringraft_net::wire::{self, Heartbeat, HeartbeatAnswer, PeerBody, PeerMessage, Tagged};
-use ringraft_raft::{GroupId, Message, NodeId, QuiescedStep};
+use ringraft_raft::{EntryId, GroupId, Message, NodeId, QuiescedStep};
 
 use super::port::{ShardPort, port};
 use super::resources::on_stranded;
+use super::witness::Conflicts;
 use super::{Shard, links};
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
@@ -36,7 +37,8 @@ impl Shard {
         let mut start = 0;
         while let Some(parsed) = frame::parse(&bytes[start..], &limits)? {
             start += parsed.total_bytes;
-            if self.founding.is_newcomer() && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
+            let is_absent = self.founding.is_newcomer() || !self.takes_part();
+            if is_absent && !matches!(parsed.kind, FrameKind::Report | FrameKind::TransferWish) {
                 continue; // to the other nodes' groups, this node appears to be down
             }
             if self.is_closed && parsed.kind == FrameKind::Append {
@@ -51,8 +53,11 @@ impl Shard {
             match parsed.kind {
                 FrameKind::Report => self.tagged_message(from, Tagged::read(&parsed)?),
                 FrameKind::TransferWish => self.control.gossip.on_transfer_request(parsed.head, &port!(self)),
-                _ => replica_frame(from, &parsed, &mut port!(self)),
+                _ => replica_frame(from, &parsed, &mut self.witness.conflicts, &mut port!(self)),
             }?;
+            if let Some(conflict) = self.io.conflict.take() {
+                self.keep_copy(conflict);
+            }
         }
         if start < bytes.len() {
             self.links.on_partial_frame(from);
@@ -81,10 +86,13 @@ impl Shard {
             Tagged::Stranded(stranded) => on_stranded(from, &stranded, shard),
             // A new node may be replacing one that has lost its data, so a repair must not rely on its answer.
             Tagged::RepairQuestion(_) if self.founding.is_newcomer() => {}
-            Tagged::RepairQuestion(question) => self.repair.on_question(from, question, shard),
+            Tagged::RepairQuestion(question) => self.repair.on_question(from, question, &self.witness.conflicts, shard),
+            Tagged::LogPosition(position) => self.witness.on_position(from, position),
+            Tagged::Conflict(conflict) => self.witness.conflicts.on_notice(from, conflict, shard.settings),
+            Tagged::Testimony(_) => return Err(PeerError::Kind(FrameKind::Report)), // it is part of a handshake
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
             Tagged::Standing(standing) => {
-                self.fitness.on_standing(from, standing, self.repair.has_log(), &mut port!(self).for_fitness());
+                self.fitness.on_standing(from, standing, self.has_usable_log(), &mut port!(self).for_fitness());
             }
             Tagged::LinkTest(test) => self.fitness.link_tests.on_message(from, test, &mut port!(self).for_fitness()),
             Tagged::LogTime(reading) => {
@@ -97,10 +105,15 @@ impl Shard {
     }
 }
 
-fn replica_frame(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_>) -> Result<(), PeerError> {
+fn replica_frame(
+    from: NodeId,
+    parsed: &Frame<'_>,
+    conflicts: &mut Conflicts,
+    shard: &mut ShardPort<'_>,
+) -> Result<(), PeerError> {
     let Frame { head, tail, .. } = *parsed;
     match parsed.kind {
-        FrameKind::Raft => raft_message(from, &wire::view_peer_message(head)?, shard),
+        FrameKind::Raft => raft_message(from, &wire::view_peer_message(head)?, conflicts, shard),
         FrameKind::Append => {
             let (group, append) = convert::append_from_wire(&wire::view_peer_message(head)?)?;
             let mut taken = Ok(());
@@ -111,14 +124,22 @@ fn replica_frame(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_>) ->
             let digest = wire::view_digest(head)?;
             with_replica(digest.group, shard, |replica, io| {
                 match replica.state.digests().compare(replica.id(), digest.index, digest.hash) {
-                    Ok(is_compared) => io.counters.digests_compared += u64::from(is_compared),
-                    Err(fatal) => io.storage.fail(fatal),
+                    Ok(true) => {
+                        io.counters.digests_compared += 1;
+                        conflicts.on_same_state(digest.group, digest.index);
+                    }
+                    Ok(false) => {}
+                    Err(conflict) => io.conflict = Some(conflict),
                 }
             })
         }
         FrameKind::Snapshot => {
             let piece = wire::view_snapshot_piece(head)?;
-            with_replica(piece.group, shard, |replica, io| replica.on_snapshot_piece(from, &piece, tail, io))
+            let last = EntryId { term: piece.last_term, index: piece.last_index };
+            with_replica(piece.group, shard, |replica, io| match conflicts.check_snapshot(replica, last) {
+                Ok(()) => replica.on_snapshot_piece(from, &piece, tail, io),
+                Err(conflict) => io.conflict = Some(conflict),
+            })
         }
         FrameKind::SnapshotAnswer => {
             let answer = wire::view_snapshot_answer(head)?;
@@ -142,7 +163,12 @@ fn replica_frame(from: NodeId, parsed: &Frame<'_>, shard: &mut ShardPort<'_>) ->
     }
 }
 
-fn raft_message(from: NodeId, message: &PeerMessage, shard: &mut ShardPort<'_>) -> Result<(), PeerError> {
+fn raft_message(
+    from: NodeId,
+    message: &PeerMessage,
+    conflicts: &Conflicts,
+    shard: &mut ShardPort<'_>,
+) -> Result<(), PeerError> {
     match message.body {
         PeerBody::ReadIndex { incarnation, question } => {
             let id = ReadIndexId { incarnation, number: question };
@@ -153,6 +179,10 @@ fn raft_message(from: NodeId, message: &PeerMessage, shard: &mut ShardPort<'_>) 
             with_replica(message.group, shard, |replica, io| replica.on_read_index_response(from, id, index, io))
         }
         PeerBody::TimeoutNow if shard.stopping => Ok(()), // keep leading, or pick a successor that is staying
+        // These two are the only ways to become a candidate.
+        PeerBody::TimeoutNow | PeerBody::PreVoteResponse { granted: true } if conflicts.abstains(message.group) => {
+            Ok(())
+        }
         _ => {
             let (group, message) = convert::from_wire(message)?;
             with_replica(group.0, shard, |replica, io| replica.on_message(from, message, io))

@@ -5,7 +5,7 @@ mod sound;
 
 use ringraft_access::Access;
 use ringraft_mutants::{Mutant, is_active};
-use ringraft_net::wire::{Bulletin, RepairQuestion};
+use ringraft_net::wire::{Bulletin, LogPosition, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
 use ringraft_wal::Beginning;
 
@@ -125,4 +125,8 @@ pub(crate) fn take_excused(sending: &mut Vec<NodeId>, heard: &[NodeId]) -> Vec<N
 
 pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
     !is_active(Mutant::FailedScriptLogged) && sound::has_script_failed(reply)
+}
+
+pub(crate) fn has_forgotten(told_at_most: LogPosition, remembered: Option<LogPosition>) -> bool {
+    !is_active(Mutant::OlderCopyVotes) && sound::has_forgotten(told_at_most, remembered)
 }

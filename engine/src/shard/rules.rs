@@ -1,7 +1,7 @@
 //! The rules of a shard, one function each. `planted.rs` breaks them for the simulator.
 
 use ringraft_access::Access;
-use ringraft_net::wire::{Bulletin, RepairQuestion};
+use ringraft_net::wire::{Bulletin, LogPosition, RepairQuestion};
 use ringraft_raft::{EntryId, HardState, NodeId, RaftCore, Term};
 use ringraft_wal::Beginning;
 
@@ -155,4 +155,9 @@ pub(crate) fn take_excused(sending: &mut Vec<NodeId>, heard: &[NodeId]) -> Vec<N
 /// Whether a script with this reply has failed. None of its commands is logged then, although they have succeeded.
 pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
     reply.starts_with(b"-")
+}
+
+/// A shard has forgotten a promise if a peer remembers a higher position of its log than it can have been told.
+pub(crate) fn has_forgotten(told_at_most: LogPosition, remembered: Option<LogPosition>) -> bool {
+    remembered.is_some_and(|remembered| remembered > told_at_most)
 }

@@ -10,6 +10,7 @@ use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 
 use crate::limits::Limits;
+use crate::ports::promise_record::PromiseRecord;
 use crate::ports::protocol_error::UnusableTopology;
 use crate::ports::settings::LiveSettings;
 use crate::topology::Topology;
@@ -50,6 +51,10 @@ pub struct ShardSettings {
     pub first_election_ticks: u32,
     /// Identifies this run of the node's process. No two runs of a node share it.
     pub incarnation: u64,
+    /// Tells the shard's log from its earlier and later ones.
+    pub log_id: u64,
+    /// The node's `promises.json` at the start.
+    pub promises: PromiseRecord,
     /// Settings for authentication.
     pub security: SecuritySettings,
     /// Each script is charged this time, and not its CPU time. The simulator sets it, so that a run repeats exactly.
@@ -73,6 +78,11 @@ impl ShardSettings {
     /// The other nodes of the topology.
     pub(super) fn others(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.topology.nodes().iter().map(|node| node.id).filter(|node| *node != self.node)
+    }
+
+    /// Whether a group runs on this shard.
+    pub(super) fn has_group(&self, group: u32) -> bool {
+        group % u32::from(self.shards) == u32::from(self.shard)
     }
 
     /// The ticks of this many report intervals.
@@ -124,6 +134,8 @@ impl ShardSettings {
             report_ticks: 40,
             first_election_ticks: FIRST_ELECTION_TICKS,
             incarnation: 1,
+            log_id: 0,
+            promises: PromiseRecord::default(),
             security: SecuritySettings::default(),
             script_time: None,
             live: LiveSettings::default(),

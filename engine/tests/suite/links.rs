@@ -85,7 +85,9 @@ fn a_leader_is_taken_for_dead_only_if_every_address_refuses() {
         append_no_leases(&mut frames);
         let body = PeerBody::AppendEntries { prev_term: 0, prev_index: 0, leader_commit: 0, count: 0 };
         PeerMessage { group: 0, term: 1, body }.append_frame(&mut frames);
+        server.shard_mut().peer_connected(NodeId(2), PROTOCOL_VERSION);
         server.shard_mut().peer_bytes(NodeId(2), &frames).unwrap();
+        server.shard_mut().peer_disconnected(NodeId(2));
         let leader = |server: &ShardServer<()>| server.shard().status().groups[0].leader;
 
         server.failed(sender, String::from("no connection"), &mut board);

@@ -33,3 +33,4 @@ mod three_shards;
 mod timeline;
 mod transfer;
 mod watches;
+mod witnesses;

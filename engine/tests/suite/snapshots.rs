@@ -301,8 +301,8 @@ fn a_group_without_a_majority_does_not_keep_the_log_from_shrinking() {
 }
 
 #[test]
-#[should_panic(expected = "the others have lost acknowledged writes")]
-fn a_replica_stops_if_a_leader_contradicts_its_snapshot() {
+#[should_panic(expected = "the shard keeps its copy")]
+fn a_replica_keeps_its_copy_if_a_leader_contradicts_its_snapshot() {
     let mut cluster = Cluster::with(3, eager());
     write(&mut cluster, 0, 5);
     let copies = [2, 3].map(|node| (node, cluster.disk_now(node)));
@@ -344,11 +344,11 @@ fn a_received_snapshot_keeps_its_file_while_it_waits_for_space_in_the_log() {
     cluster.tick(20);
     let term = cluster.status(leader, group).term;
     let (name, file) = cluster.disk_now(leader).snapshots_mut().pop_last().expect("a snapshot");
-    (1..=2).for_each(|node| cluster.crash(node));
 
     let mut full = MemDisk::new(&wal_config(3), 0);
     full.files_max = Some(0);
     cluster.restart_with(3, full);
+    (1..=2).for_each(|node| cluster.crash(node));
     let (last_index, file_bytes) = (name.index, file.len() as u64);
     for (offset, chunk) in (0..).step_by(4096).zip(file.chunks(4096)) {
         let piece = SnapshotPiece { group, term, last_term: term, last_index, offset, file_bytes };

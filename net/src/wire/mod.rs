@@ -51,6 +51,7 @@ pub(crate) mod standing;
 pub(crate) mod stranded;
 pub(crate) mod tagged;
 mod watch;
+pub(crate) mod witness;
 pub(crate) mod zone;
 
 pub use admin::{AdminRefusal, AdminReply, AdminRequest, EntryTimes, view_admin_reply, view_admin_request};
@@ -107,5 +108,6 @@ pub use self::{
     standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, Standing},
     stranded::Stranded,
     tagged::{Tagged, append_no_leases, append_writing},
+    witness::{Conflict, ConflictCause, LogPosition, Testimony, WITNESS_SINCE, append_conflict},
     zone::{ZONE_BYTES_MAX, append_zone, is_zone, zone_doubts},
 };

@@ -16,6 +16,10 @@ use super::repair::{
 use super::report::{Report, view_report};
 use super::standing::{LOG_TIME, LogTimeReading, STANDING, Standing, view_log_time, view_standing};
 use super::stranded::{STRANDED, Stranded, view_stranded};
+use super::witness::{
+    CONFLICT, Conflict, LOG_POSITION, LogPosition, TESTIMONY, Testimony, view_conflict, view_log_position,
+    view_testimony,
+};
 use super::zone::{ZONE, view_zone};
 use crate::frame::{self, Frame, FrameKind};
 
@@ -74,6 +78,12 @@ pub enum Tagged {
         /// Whether it is `even`, and not `ring`.
         is_even: bool,
     },
+    /// How far the sender's log is durable.
+    LogPosition(LogPosition),
+    /// What a shard remembers of the peer that has dialed it.
+    Testimony(Testimony),
+    /// The conflict because of which the sender keeps its copy, or `None` if it has none.
+    Conflict(Option<Conflict>),
 }
 
 impl Tagged {
@@ -99,6 +109,9 @@ impl Tagged {
             LINK_TEST => view_link_test(frame.head).map(Self::LinkTest),
             PLACEMENT => view_placement(frame.head).map(|is_even| Self::Placement { is_even }),
             ZONE => view_zone(frame.head).map(Self::Zone),
+            LOG_POSITION => view_log_position(frame.head).map(Self::LogPosition),
+            TESTIMONY => view_testimony(frame.head).map(Self::Testimony),
+            CONFLICT => view_conflict(frame.head).map(Self::Conflict),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

@@ -47,6 +47,7 @@ mod measure;
 mod moved_node;
 mod names;
 mod node_news;
+mod older_copies;
 mod operator;
 mod other_names;
 mod placement;

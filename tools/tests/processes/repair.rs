@@ -101,20 +101,28 @@ fn an_erased_log_is_repaired_and_helps_no_lagging_node_to_lead() {
 }
 
 #[test]
-fn a_node_stops_and_keeps_its_log_when_the_others_have_lost_committed_entries() {
+fn a_node_keeps_its_log_when_the_others_have_lost_committed_entries() {
     let (mut cluster, [whole, erased, lagging]) = with_an_erased_log();
-    fs::remove_file(cluster.data_directory(erased).join("wal/shard-0/wal.reach")).unwrap();
-    [erased, lagging].into_iter().for_each(|node| cluster.start_node(node).unwrap());
+    for node in [erased, lagging] {
+        fs::remove_file(cluster.data_directory(node).join("wal/shard-0/wal.reach")).unwrap();
+        cluster.start_node(node).unwrap();
+    }
     let written = || (run(&cluster, &[lagging], &["put", "other", "history"]).0 == Some(0)).then_some(());
     assert!(eventually(START_TIMEOUT, written).is_some(), "nothing tells these two of the loss");
-    for _ in 0..2 {
-        cluster.start_node(whole).unwrap();
-        let ended = eventually(START_TIMEOUT, || cluster.exit_status(whole)).expect("it stops");
-        let said = cluster.log_tail(whole);
-        assert!(!ended.success() && said.contains("the others have lost acknowledged writes"), "{said}");
-    }
-    // The remedy of the manual.
+
+    cluster.start_node(whole).unwrap();
+    let is_loud = |(_, said): &(Option<i32>, String)| said.contains(&format!("were lost, and node {whole} holds them"));
+    assert!(eventually(START_TIMEOUT, || Some(run(&cluster, &[lagging], &["status"])).filter(is_loud)).is_some());
+
+    // Not even `repair = auto` discards that log.
+    stop(&mut cluster, whole);
     let data = cluster.data_directory(whole);
+    erase(&data);
+    cluster.start_node(whole).unwrap();
+    assert_eq!(eventually(START_TIMEOUT, || cluster.exit_status(whole)).expect("it stops").code(), Some(65));
+    assert!(cluster.log_tail(whole).contains("that the other nodes have lost"), "{}", cluster.log_tail(whole));
+
+    // The remedy of the manual.
     expect(0, &[&data.to_string_lossy(), "--shard", "0"], "");
     cluster.start_node(whole).unwrap();
     assert_eq!(run(&cluster, &[lagging], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));

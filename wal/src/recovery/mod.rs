@@ -23,7 +23,7 @@ pub use scan::{Scan, StopReason};
 use crate::config::{ValidConfig, WalIdentity};
 use crate::disk::FileNumber;
 use crate::format::batch::BatchHeader;
-use crate::format::reach::Reach;
+use crate::format::reach::{Reach, decode_remark};
 use crate::snapshots::{SnapshotFile, SnapshotName};
 use scan::SegmentScan;
 
@@ -278,6 +278,7 @@ pub struct Recovery {
     unread: BTreeSet<(u64, FileNumber)>,
     snapshots: Vec<SnapshotFile>,
     reach: Reach,
+    remark: Vec<u8>,
 }
 
 impl Recovery {
@@ -291,6 +292,7 @@ impl Recovery {
             unread: BTreeSet::new(),
             snapshots: Vec::new(),
             reach: Reach::default(),
+            remark: Vec::new(),
         }
     }
 
@@ -353,6 +355,7 @@ impl Recovery {
     /// Takes the content of `wal.reach`.
     pub fn reach(&mut self, file: &[u8]) {
         self.reach = Reach::decode(file, &self.config);
+        self.remark = decode_remark(file, &self.config).to_vec();
     }
 
     pub(crate) fn scanned(&mut self, scan: SegmentScan) {
@@ -386,6 +389,7 @@ impl Recovery {
         let scans: Vec<SegmentScan> = self.scans.into_iter().filter(|scan| scan.file.0 < self.file_count).collect();
         let mut recovered = link::link(&self.config, scans, self.file_count, self.reach.sequence)?;
         recovered.take_reach(self.reach);
+        recovered.remark = self.remark;
         recovered.snapshots = self.snapshots;
         recovered.snapshots.sort_unstable();
         Ok(recovered)

@@ -147,6 +147,7 @@ pub struct Recovered {
     /// `None`: the next batch begins a new segment.
     pub(crate) cursor: Option<WriteCursor>,
     pub(crate) reach: Reach,
+    pub(crate) remark: Vec<u8>,
 }
 
 impl Recovered {
@@ -164,7 +165,14 @@ impl Recovered {
             file_count,
             cursor: None,
             reach: Reach::default(),
+            remark: Vec::new(),
         }
+    }
+
+    /// A random number that tells this log from the earlier and later ones in its directory.
+    #[must_use]
+    pub fn log_id(&self) -> u64 {
+        self.salt.unwrap_or(0).into()
     }
 
     /// Stores the content of `wal.reach`, and derives each group's `committed_index` from it. The content is ignored if

@@ -50,7 +50,6 @@
 use super::open_batch::{BatchBytes, Durable};
 use crate::disk::{Disk, DiskCompletion, DiskError, DiskOperation, Done, FileNumber, Ticket};
 use crate::error::WalError;
-use crate::format::reach::ReachNotes;
 use crate::read::reader::ReadDone;
 use crate::rules;
 use crate::snapshots::files::SnapshotDone;
@@ -306,8 +305,7 @@ impl Wal {
         self.reach.writing = None;
         match result {
             Ok(_) => {}
-            // Forget what was noted. The file then counts as out of date, and is written again.
-            Err(error) if is_shortage(&error) => self.reach = ReachNotes::default(),
+            Err(error) if is_shortage(&error) => self.reach.forget_written(),
             Err(error) => self.poison(error),
         }
     }

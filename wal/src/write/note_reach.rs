@@ -6,7 +6,7 @@
 //! Invariant: at most one write of the note is in flight, and no append waits for it.
 
 use crate::disk::Disk;
-use crate::format::reach::Reach;
+use crate::format::reach::{REMARK_BYTES_MAX, Reach, append_remark};
 use crate::wal::Wal;
 
 /// The usual interval between two writes of the note while the log grows, in ticks.
@@ -32,7 +32,8 @@ impl Wal {
             newest.is_some_and(|newest| (noted.sequence + 1..=durable.min(end)).contains(&newest.first_sequence));
         self.reach.ticks = self.reach.ticks.saturating_add(1);
         let is_due = is_urgent || is_new_segment || self.reach.ticks >= NOTE_TICKS;
-        if !is_due || noted.committed_sequence >= end || self.reach.writing.is_some() || self.poison.is_some() {
+        let is_current = noted.committed_sequence >= end && !self.reach.is_remark_new;
+        if !is_due || is_current || self.reach.writing.is_some() || self.poison.is_some() {
             return;
         }
         self.reach.ticks = 0;
@@ -52,10 +53,14 @@ impl Wal {
             sequence: durable.min(end).max(noted.sequence),
             committed_sequence: proven.committed_sequence.max(noted.committed_sequence),
         };
-        if reach != noted {
+        if reach != noted || self.reach.is_remark_new {
+            let mut note = reach.encode(self.identity);
+            append_remark(&mut note, &self.reach.remark);
+
             let ticket = self.tickets.take();
             self.reach.noted = reach;
-            self.reach.writing = disk.write_reach(ticket, reach.encode(self.identity)).then_some(ticket);
+            self.reach.is_remark_new = false;
+            self.reach.writing = disk.write_reach(ticket, note).then_some(ticket);
         }
     }
 
@@ -63,6 +68,23 @@ impl Wal {
     #[must_use]
     pub fn is_reach_noted(&self) -> bool {
         self.reach.noted.sequence >= self.records_end() && self.reach.writing.is_none()
+    }
+
+    /// The bytes that the owner keeps in the note. After a crash they may be older ones, or none.
+    #[must_use]
+    pub fn remark(&self) -> &[u8] {
+        &self.reach.remark
+    }
+
+    /// Replaces those bytes. The next note that is due stores them.
+    ///
+    /// # Panics
+    /// If there are more than [`REMARK_BYTES_MAX`].
+    pub fn set_remark(&mut self, remark: impl IntoIterator<Item = u8>) {
+        self.reach.remark.clear();
+        self.reach.remark.extend(remark);
+        assert!(self.reach.remark.len() <= REMARK_BYTES_MAX, "a remark fits into the note");
+        self.reach.is_remark_new = true;
     }
 }
 
@@ -102,6 +124,17 @@ mod tests {
         disk.files_mut().values_mut().for_each(|file| file.fill(0));
         let Err(RecoveryError::Corruption(damage)) = disk.recover(&config()) else { panic!("it starts") };
         assert_eq!((damage.sequence, damage.durable_sequence), (1, 3));
+    }
+
+    #[test]
+    fn a_remark_is_stored_although_the_log_stands_still() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        wal.set_remark(*b"seen");
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+
+        let reopened = Wal::without_new_files(config(), disk.recover(&config()).unwrap());
+        assert_eq!(reopened.remark(), b"seen");
     }
 
     #[test]

@@ -127,6 +127,12 @@ impl Durability {
         std::mem::take(&mut self.known[replica.node][replica.group as usize]).hard_state
     }
 
+    /// Forgets a replica that is put back to an older copy. Returns its last durable entry, its term and its vote.
+    pub(crate) fn take(&mut self, replica: ReplicaKey) -> (EntryId, HardState) {
+        let known = std::mem::take(&mut self.known[replica.node][replica.group as usize]);
+        (known.last().max(known.replaced), known.hard_state)
+    }
+
     /// The node's disk was emptied on purpose.
     pub(crate) fn forget(&mut self, node: usize) {
         self.known[node].fill(Durable::default());

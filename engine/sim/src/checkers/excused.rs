@@ -33,10 +33,11 @@
 //!   volumes are large and budgets hold the data.
 //! - `placement` judges a move for balance only if two nodes have disagreed for seconds in which nothing hindered them
 //!   and no process ended. Its share is not counted.
+//! - `witnesses` judges a start only if nothing hinders the nodes from then on. Its share is not counted.
 //! - `readiness` is excused once messages have travelled outside connections, which TCP does not allow. A replica need
 //!   then only reach the leader's term.
-//! - `durability`, `membership` and `committed` are excused for a node whose disk is damaged, erased or dead, or has
-//!   lied. The share is the time with such a node; the other nodes are checked as always.
+//! - `durability`, `membership` and `committed` are excused for a node whose disk is damaged, erased or dead, has
+//!   lied, or was put back to an older copy. The share is the time with such a node; the other nodes are checked as always.
 //!
 //! An excuse rests on what the simulator knows: the plan, the faults, the true files and the messages sent. A node's own
 //! report may end an excuse early, but never earns one.

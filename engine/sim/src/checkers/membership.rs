@@ -205,6 +205,11 @@ impl MembershipChecker {
         *held = (*held).max(promised);
     }
 
+    /// Takes what earlier logs of a replica have promised, because its node is put back to an older copy.
+    pub(crate) fn take_forgotten(&mut self, replica: ReplicaKey) -> EntryId {
+        self.forgotten.remove(&(replica.node, replica.group)).unwrap_or(EntryId::ZERO)
+    }
+
     /// Checks a dropped replica. Its log ended at `last`, and it may have acknowledged the durable part, up to
     /// `promised`.
     pub(crate) fn discarded(&mut self, replica: ReplicaKey, last: EntryId, promised: EntryId) -> Checked {

@@ -21,6 +21,7 @@
 //! | a sound replica and its floor survive a change of the number of shards | `durability` | every change |
 //! | queues and tables stay within their bounds | `bounds` | every turn |
 //! | no turn grows with the state | `turns` | every event of a shard |
+//! | an older copy takes no part while a witness is within reach | `witnesses` | every turn |
 //! | only real losses are reported | `losses` | every turn |
 //! | a ready replica has applied the earlier commits | `readiness` | every turn |
 //! | a leader with a stalled disk steps down | `stalled_leader` | every tick |
@@ -102,6 +103,7 @@ mod testing;
 pub(crate) mod turns;
 pub(crate) mod users;
 pub(crate) mod watches;
+mod witnesses;
 pub(crate) mod zones;
 
 use std::borrow::Cow;
@@ -111,7 +113,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::inspect::EntryRecord;
 use ringraft_engine::topology::Topology;
-use ringraft_raft::{EntryId, Membership, NodeId};
+use ringraft_raft::{EntryId, HardState, Membership, NodeId};
 use ringraft_wal::record;
 
 use self::archive::Archive;
@@ -194,6 +196,7 @@ pub(crate) struct Checkers {
     pub(crate) moves: placement::Moves,
     pub(crate) losses: losses::Losses,
     repairs: repairs::Repairs,
+    pub(crate) witnesses: witnesses::Witnesses,
     pub(crate) chronicle: chronicle::Chronicle,
     pub(crate) service: service::Service,
     pub(crate) scripts: scripts::Scripts,
@@ -227,6 +230,7 @@ impl Checkers {
             moves: placement::Moves::new(topology),
             losses: losses::Losses::default(),
             repairs: repairs::Repairs::default(),
+            witnesses: witnesses::Witnesses::default(),
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
             scripts: scripts::Scripts::default(),
@@ -255,6 +259,11 @@ impl Checkers {
         let Some(machine) = nodes[node].process.as_ref().and_then(|process| process.shard(shard)) else {
             return Ok(ShardFindings::default());
         };
+        if let Some(conflict) = machine.conflict() {
+            let seen = format!("node {} shard {shard} keeps its copy: {conflict:?}", node + 1);
+            return Err(Violation::new("no leader contradicts a replica", seen));
+        }
+
         let mut seen = ShardFindings::default();
         self.cursors.log(node, shard, machine.log_cursors())?;
         self.bounds.shard(node, shard, &machine.held())?;
@@ -262,6 +271,7 @@ impl Checkers {
             let replica = ReplicaKey { node, group: view.group };
             self.bounds.group(replica, &view)?;
             self.readiness.observe(replica, &view, |index| machine.term_at(view.group, index))?;
+            self.witnesses.check(replica, shard, &view, (nodes, &self.chronicle), now_us)?;
             let reported = machine.lost(view.group);
             if self.losses.observe(replica, &view, reported)? {
                 seen.aware = Some(view.leader);
@@ -301,6 +311,7 @@ impl Checkers {
             self.commit_rule.forget(replica);
             self.hashes.forget(replica);
             self.readiness.forget(replica);
+            self.losses.on_dropped(replica);
             let promised = self.durability.discarded(replica);
             self.members.discarded(replica, last, promised)?;
         }
@@ -431,7 +442,19 @@ impl Checkers {
     }
 
     /// A shard of a process recovered.
-    pub(crate) fn shard_starts(&mut self, node: usize, shard: usize, machine: &Shard) -> Checked {
+    pub(crate) fn shard_starts(
+        &mut self,
+        node: usize,
+        shard: usize,
+        machine: &Shard,
+        running: &[usize],
+        now_us: u64,
+    ) -> Checked {
+        self.witnesses.release(node, shard);
+        if self.losses.take_put_back(node, shard) {
+            self.witnesses.shard_starts(node, shard, machine, running, now_us);
+        }
+
         let (mut held, has_lost) = (Vec::new(), self.losses.has_lied(node));
         for view in machine.group_views() {
             held.push(view.group);
@@ -442,6 +465,7 @@ impl Checkers {
             let term_at = |index| machine.term_at(view.group, index);
             if has_lost && let Some(last) = self.durability.lose(replica, &view, term_at) {
                 self.losses.begin(replica, last, view.hard_state);
+                self.repairs.begin(replica, HardState::default(), self.committed_up_to(view.group, last), &[]);
             }
             self.losses.restart(replica, &view);
             self.archive.covers_base(replica, &view)?;
@@ -451,6 +475,28 @@ impl Checkers {
         let groups = self.groups_of(node, shard);
         let missing = groups.filter(|group| !held.contains(group)).map(|group| ReplicaKey { node, group });
         missing.into_iter().try_for_each(|replica| self.durability.check_absent(replica))
+    }
+
+    /// The last committed entry of a group that a log which ends with `last` may have.
+    fn committed_up_to(&self, group: u32, last: EntryId) -> EntryId {
+        let index = self.archive.last_index(group).min(last.index);
+        EntryId { term: self.archive.term_at(group, index).unwrap_or(0), index }
+    }
+
+    /// A node that is down gets the files that it had at `taken_us`. The cluster has these `nodes`.
+    pub(crate) fn put_back(&mut self, node: usize, taken_us: u64, nodes: &[NodeId]) {
+        for group in 0..self.groups {
+            let replica = ReplicaKey { node, group };
+            let (durable, hard_state) = self.durability.take(replica);
+
+            // An earlier replica of the group may have left a promise, which the node forgets too.
+            let last = durable.max(self.members.take_forgotten(replica));
+            self.losses.put_back(replica, last, hard_state);
+            self.repairs.begin(replica, hard_state, self.committed_up_to(group, last), nodes);
+            self.readiness.forget(replica);
+        }
+        self.losses.on_put_back(node, self.shards[node]);
+        self.witnesses.on_put_back(node, taken_us);
     }
 
     /// A shard of a damaged node starts, perhaps without the logs of some groups.
@@ -480,8 +526,12 @@ impl Checkers {
         let recovered = recovered.map_err(|error| Violation::new("the log can be read back", error.to_string()))?;
         for group in sim_node.process.iter().filter_map(|process| process.shard(shard)).flat_map(lost_groups) {
             let replica = ReplicaKey { node, group };
-            self.members.forgets(replica, self.repairs.check(replica, recovered.groups.get(&group))?);
+            let found = recovered.groups.get(&group);
+            self.members.forgets(replica, self.repairs.check(replica, found)?);
+            self.losses
+                .on_bounded(replica, found.and_then(|found| found.beginning).is_none_or(|beginning| beginning.held));
         }
+        self.witnesses.release(node, shard);
         Ok(())
     }
 
@@ -494,6 +544,8 @@ impl Checkers {
     pub(crate) fn each_second(&mut self, plan: &RunPlan, nodes: &[SimNode], has_faults: bool, now_us: u64) -> Checked {
         self.chronicle.observe(nodes, now_us);
         self.moves.observe(nodes, now_us);
+        self.losses.clear_suspects(nodes);
+        self.witnesses.observe(nodes, |node| self.losses.is_short(node), &self.chronicle, now_us);
         self.stale_reads.check(nodes, &self.chronicle, &self.was_sent_snapshot)?;
         self.excused.count("service", self.service.groups().next().is_none());
         if plan.users {

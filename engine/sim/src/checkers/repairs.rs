@@ -59,9 +59,8 @@ impl Repairs {
         let (voted, committed) = self.promised.get(&(replica.node, replica.group)).copied().unwrap_or_default();
         let (state, beginning) = (found.and_then(|found| found.hard_state), found.and_then(|found| found.beginning));
         let votes_from = state.map_or(1, |state| state.current_term + u64::from(state.voted_for.is_some()));
-        if votes_from > voted
-            && beginning.is_some_and(|floor| EntryId { term: floor.term, index: floor.index } >= committed)
-        {
+        let floor = beginning.map_or(EntryId::ZERO, |floor| EntryId { term: floor.term, index: floor.index });
+        if votes_from > voted && floor >= committed {
             return Ok(committed);
         }
         let seen = format!(

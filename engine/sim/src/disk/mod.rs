@@ -502,6 +502,24 @@ impl Medium {
         }
     }
 
+    /// The files as they are now. Operations in flight are not in the copy.
+    pub(crate) fn copy(&self) -> Self {
+        Self {
+            id: self.id,
+            files: self.files.clone(),
+            meta: self.meta.clone(),
+            reach: self.reach.clone(),
+            snapshots: self.snapshots.clone(),
+            removed_snapshots: self.removed_snapshots.clone(),
+            ..Self::new(self.config.clone())
+        }
+    }
+
+    /// Replaces the files by a [`Medium::copy`]. The ids of operations go on, so that no old completion matches a new one.
+    pub(crate) fn put_back(&mut self, copy: Self) {
+        *self = Self { next_operation: self.next_operation, ..copy };
+    }
+
     /// Erases everything.
     pub(crate) fn wipe(&mut self) {
         self.files.clear();

@@ -35,11 +35,12 @@ pub enum Fault {
     InsideChange,
     LyingDisk,
     LateAnswers,
+    OlderCopy,
 }
 
 impl Fault {
     /// Every class.
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 31] = [
         Self::Kill,
         Self::PowerLoss,
         Self::PowerLossOfAll,
@@ -70,6 +71,7 @@ impl Fault {
         Self::InsideChange,
         Self::LyingDisk,
         Self::LateAnswers,
+        Self::OlderCopy,
     ];
 
     /// The relative frequency of this class.

@@ -68,6 +68,22 @@ pub(super) fn draw(plan: &mut RunPlan) {
     plan.faults_until_us += random.between(10 * SECOND_US, 30 * SECOND_US);
 }
 
+/// Puts nodes back to older copies in most of the plans in which that is the only way to lose data.
+///
+/// An older copy must hear from every other node, so none may be lost for good. A change of shards begins new logs, of
+/// which the peers remember nothing.
+pub(super) fn draw_older_copies(plan: &mut RunPlan) {
+    let keeps_three_copies = plan.founders >= 3 && plan.members.as_ref().is_none_or(|members| members.floor >= 3);
+    let burns = plan.members.as_ref().is_some_and(|members| members.jobs[3] > 0);
+    let loses_data = burns || plan.repairs || LOSING.into_iter().any(|fault| plan.weight(fault) > 0);
+    let has_faults = plan.faults.iter().any(|weight| *weight > 0);
+
+    let applies = keeps_three_copies && !loses_data && has_faults && plan.resharding_pause_us.is_none();
+    if applies && Random::stream(plan.seed, "older copies").chance(700_000) {
+        plan.set_weight(Fault::OlderCopy, 8 + plan.faults.iter().sum::<u32>() / 4);
+    }
+}
+
 impl RunPlan {
     /// Adds spare nodes that may join.
     fn make_space(&mut self, spares: usize, random: &mut Random) {

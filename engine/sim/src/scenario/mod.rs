@@ -267,6 +267,21 @@ fn followers_lose_their_tails() -> Vec<(u64, FaultAction)> {
     again(3 * SECOND_US, 2 * SECOND_US, 4, lie)
 }
 
+/// Leaders and followers are put back by a few seconds, while the third node is down or is not.
+fn older_copies() -> Vec<(u64, FaultAction)> {
+    let copy = |target, stops_first, stops_another| FaultAction::Copy {
+        target,
+        age_us: 4 * SECOND_US,
+        stops_first,
+        stops_another,
+    };
+    vec![
+        at(3, copy(LEADER, false, true)),
+        at(13, copy(FaultTarget::Follower(0), false, true)),
+        at(23, copy(LEADER, true, false)),
+    ]
+}
+
 /// Links on which the largest value takes about a second.
 const NARROW: FaultAction = FaultAction::Narrow { bytes_per_second: 4_000 };
 
@@ -505,6 +520,13 @@ pub const SCENARIOS: &[Scenario] = &[
         without_snapshots,
         followers_lose_their_tails,
         "a follower's disk loses entries that it had acknowledged; the leader must send them again",
+    ),
+    scenario(
+        "older-copies",
+        50,
+        |seed| RunPlan { faults_until_us: 33 * SECOND_US, ..three(seed) },
+        older_copies,
+        "nodes are put back to copies of their files, and must not vote without what they had acknowledged",
     ),
     scenario(
         "stale-tail",

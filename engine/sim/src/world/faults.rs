@@ -166,6 +166,10 @@ impl World {
             FaultAction::Change(task) => self.operator.task(task),
             FaultAction::Handicap => self.apply_handicap()?,
             FaultAction::Lie { target, aside_us, down_us } => self.lie(target, aside_us, down_us)?,
+            FaultAction::Copy { target, age_us, stops_first, stops_another } => {
+                self.copy(target, age_us, stops_first, stops_another)?;
+            }
+            FaultAction::PutBack { node, down_us } => self.put_back(node, down_us)?,
             FaultAction::LoseTail { node, down_us } => self.lose_tail(node, down_us)?,
             _ => self.act_on_network(action)?,
         }
@@ -218,7 +222,7 @@ impl World {
         }
     }
 
-    fn crash(&mut self, node: usize, ending: ProcessEnding, down_us: u64) -> Checked {
+    pub(super) fn crash(&mut self, node: usize, ending: ProcessEnding, down_us: u64) -> Checked {
         if self.are_faults_over() || self.nodes[node].state == SimNodeState::Down {
             return Ok(());
         }

@@ -292,7 +292,7 @@ impl World {
         let excused = match fatal {
             Fatal::Wal(_) => sim_node.may_fail || damaged,
             Fatal::Unreadable { .. } => damaged,
-            Fatal::Conflict { .. } | Fatal::Diverged { .. } | Fatal::Topology(_) => false,
+            Fatal::Topology(_) => false,
         };
         if !excused {
             let text =
@@ -376,6 +376,7 @@ impl World {
         let now_us = self.now_us();
         if ending == ProcessEnding::PowerLost {
             self.nodes[node].booted_us = now_us;
+            self.checkers.witnesses.on_power_loss(node);
         }
         let mine = self.network.links_of(|party| matches!(party, Party::Shard { node: of, .. } if of == node));
         for (link, side) in mine {

@@ -60,6 +60,11 @@ impl World {
         if batches > 0 {
             self.statistics.lies += 1;
             self.checkers.losses.lie(node);
+
+            // Peers of 0.1.4 remember no positions, and then the leader must find the loss. A log that passes for a new
+            // one has the same effect. It would hide an older copy too.
+            let is_unwitnessed = self.plan.weight(Fault::OlderCopy) == 0 && self.streams.crash.chance(600_000);
+            self.nodes[node].unwitnessed_losses += u64::from(is_unwitnessed);
             self.note(format_args!("n{} shard {shard}: the last {batches} batches were never flushed", node + 1));
         }
         Ok(())

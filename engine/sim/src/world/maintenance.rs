@@ -5,6 +5,7 @@
 use std::path::Path;
 
 use ringraft_engine::data_dir::{Files, Step, Task, layout, next_steps};
+use ringraft_engine::ports::promise_record::PromiseRecord;
 use ringraft_engine::shard::RepairStep;
 use ringraft_engine::shard::board::Save;
 
@@ -29,6 +30,7 @@ impl World {
     pub(super) fn make_media(&mut self, node: usize, shards: u16) {
         self.nodes[node].directory.perform(&Step::Remove(LAYOUT.data.clone()));
         self.nodes[node].repairs.clear();
+        self.nodes[node].promises = PromiseRecord::default();
         self.set_shards(node, shards);
     }
 
@@ -208,6 +210,7 @@ impl World {
         match save {
             Save::Instances(others) => sim_node.others = others,
             Save::Protocol(oldest) => sim_node.protocol = Some(oldest),
+            Save::Promises(record) => sim_node.promises = record,
             Save::Budget(bytes) => sim_node.budget_before = bytes,
             Save::Admission => sim_node.newcomer = false,
             Save::Drain(is_drained) => sim_node.is_drained = is_drained,

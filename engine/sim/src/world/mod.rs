@@ -25,6 +25,7 @@ mod liveness;
 pub(crate) mod load;
 mod lockers;
 mod maintenance;
+mod older_copies;
 mod operator;
 mod peers;
 mod pipelines;

@@ -197,6 +197,7 @@ impl World {
         }
         let first_protocol = ringraft_engine::identity::protocol::of_new_node(!self.nodes[node].founder);
         board.recall_protocol(self.nodes[node].protocol.or(Some(first_protocol)));
+        board.recall_promises(self.nodes[node].promises.clone());
         board.zone = self.plan.zone(node);
         board.start_as(self.nodes[node].is_drained, self.nodes[node].budget_before, true);
         self.checkers.process_starts(node, shards);
@@ -209,12 +210,13 @@ impl World {
 
     /// A shard begins to serve.
     fn serve(&mut self, node: usize, shard: usize, host: SimHost) -> Checked {
+        let running: Vec<usize> = (0..self.plan.nodes).filter(|other| self.nodes[*other].is_well()).collect();
         let sim_node = &mut self.nodes[node];
         let Some(process) = &mut sim_node.process else { return Ok(()) };
         if sim_node.lost == Some(Lost::Damaged) {
             self.checkers.logs_are_discarded(node, host.server.shard());
         }
-        self.checkers.shard_starts(node, shard, host.server.shard())?;
+        self.checkers.shard_starts(node, shard, host.server.shard(), &running, self.events.now_us())?;
         process.hosts[shard] = Some(host);
         if process.hosts.iter().all(Option::is_some) {
             sim_node.state = SimNodeState::Running;
@@ -292,6 +294,8 @@ impl World {
             leader_priority: plan.leader_priority(node),
             report_ticks: plan.ticks(plan.report_us),
             incarnation: u64::from(sim_node.incarnation),
+            log_id: sim_node.unwitnessed_losses << 32 | sim_node.media[shard].id,
+            promises: sim_node.promises.clone(),
             security: plan.security(),
             watches: if plan.has_watchers() {
                 WatchSettings { watches_max: 64, ring_bytes: 0 }

@@ -17,6 +17,7 @@ mod full_log;
 use std::collections::VecDeque;
 
 use ringraft_net::status_report::{Counters, LossReport};
+use ringraft_net::wire::{Conflict, ConflictCause};
 use ringraft_raft::{
     AppendOutcome, EntryId, EntryMeta, GroupId, HardState, IncomingEntries, Index, InstallOutcome, Loss, Membership,
     Message, NodeId, ProgressState, Quiesced, RaftCore, Ready, Role, Term,
@@ -159,6 +160,11 @@ impl Replication {
         self.core.lost().filter(|_| self.is_loss_noted(storage))
     }
 
+    /// Whether the note of a loss still waits for space in the log.
+    pub(super) fn has_unwritten_loss_note(&self) -> bool {
+        self.loss_note.unwritten.is_some()
+    }
+
     fn is_loss_noted(&self, storage: &Storage) -> bool {
         self.loss_note.unwritten.is_none() && self.loss_note.sequence <= storage.wal.durable_sequence()
     }
@@ -231,41 +237,49 @@ impl Replication {
     /// committed, including those committed before a restart.
     ///
     /// # Errors
-    /// An entry conflicts with a committed one. The node stops, so that its log stays as it is.
+    /// An entry conflicts with a committed one. The shard then stops taking part, so that its log stays as it is.
     pub(super) fn check_committed(
         &self,
-        from: NodeId,
         term: Term,
         entries: impl IntoIterator<Item = EntryId>,
-    ) -> Result<(), Fatal> {
-        let committed = self.committed_before.max(self.core.commit_index());
+    ) -> Result<(), Conflict> {
+        let committed = self.known_commit();
         let differs = |entry: &EntryId| {
             // Terms never decrease along a log, so no compacted entry has a higher term than the last compacted entry.
             let is_too_new = entry.index < self.core.base().index && entry.term > self.core.base().term;
             entry.index <= committed && self.core.term_at(entry.index).map_or(is_too_new, |own| own != entry.term)
         };
         match entries.into_iter().filter(|_| term >= self.core.term()).find(differs) {
-            Some(entry) => Err(Fatal::Conflict { group: self.group.0, leader: from.0, index: entry.index }),
+            Some(entry) => Err(self.conflict_at(entry.index)),
             None => Ok(()),
         }
+    }
+
+    /// The last entry that is known to be committed, also from before this process started.
+    pub(crate) fn known_commit(&self) -> Index {
+        self.committed_before.max(self.core.commit_index())
+    }
+
+    fn conflict_at(&self, index: Index) -> Conflict {
+        Conflict { group: self.group.0, index, cause: ConflictCause::OtherEntries }
     }
 
     /// Gives the checked records to the core. Returns the offset of the first record that is new to the log, if any.
     ///
     /// # Errors
     /// The entries contradict committed ones.
-    pub(super) fn step_append(&mut self, from: NodeId, append: &Append) -> Result<Option<usize>, Fatal> {
+    pub(super) fn step_append(&mut self, from: NodeId, append: &Append) -> Result<Option<usize>, Conflict> {
         let (&Append { term, prev, leader_commit, .. }, checked) = (append, &self.checked);
         if prev.index <= self.committed_before.max(self.core.base().index) {
             let entries =
                 (prev.index + 1..).zip(&checked.metas).map(|(index, meta)| EntryId { term: meta.term, index });
-            self.check_committed(from, term, entries.chain([prev]))?;
+            self.check_committed(term, entries.chain([prev]))?;
         }
         let incoming =
             IncomingEntries { term, prev, leader_commit, entries: &checked.metas, changes: &checked.changes };
         let outcome = self.core.step_append(from, &incoming);
         if self.core.refused_conflicts() > 0 {
-            return Err(Fatal::Conflict { group: self.group.0, leader: from.0, index: prev.index + 1 });
+            return Err(self.conflict_at(prev.index + 1));
         }
         Ok(match outcome {
             AppendOutcome::Accepted { skip, .. } => checked.offsets.get(skip).copied(),
@@ -296,8 +310,7 @@ impl Replication {
     /// Returns it with the bytes of its records, or `None` if the log takes nothing.
     pub(super) fn shorten_for_full_log(&mut self, append: &Append, storage: &mut Storage) -> Option<(Relief, usize)> {
         let end = self.pinning_end(storage)?;
-        let committed = self.committed_before.max(self.core.commit_index());
-        let relief = Relief::of(&self.core, append, &self.checked.metas, committed, end)?;
+        let relief = Relief::of(&self.core, append, &self.checked.metas, self.known_commit(), end)?;
 
         let changes_term = append.term > self.core.term();
         let needs_space = changes_term || relief.writes();

@@ -18,6 +18,7 @@ use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::{Layout, ShardDirectories, Step, Task, next_steps};
 use crate::exit;
 use crate::host::HostError;
+use crate::identity::promises;
 use crate::shard::{RepairStep, Shard};
 
 /// The repair of one shard.
@@ -73,7 +74,12 @@ impl HostRepair {
         let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
         let recent =
             disk::since_repair(&self.dirs).filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
+        let is_here = |group: u32| group % u32::from(config.shards) == u32::from(self.shard);
+        let keeps_copy = promises::read(&config.data_dir)?.keeps_copy(config.id, is_here);
         let remedy = match (config.repair, recent) {
+            _ if keeps_copy => format!(
+                "This log holds acknowledged writes that the other nodes have lost, so copy the data directory. Then {command}"
+            ),
             (Repair::Auto, None) => {
                 error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");
                 return Ok(());
@@ -124,7 +130,9 @@ impl HostRepair {
             return Ok(());
         }
 
-        if asked == RepairStep::ReplaceLog {
+        if asked == RepairStep::ReplaceLog && !self.dirs.damaged.exists() {
+            info!(shard = self.shard, "all nodes have answered: the leaders send what the log lacks");
+        } else if asked == RepairStep::ReplaceLog {
             let kept = self.dirs.damaged.display();
             info!(shard = self.shard, %kept, "all nodes have answered: the leaders fill the new log, and the damaged one is kept");
         } else {

@@ -11,9 +11,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use ringraft_net::tls::Mode;
-use ringraft_wal::RecoveryError;
 use ringraft_wal::glommio::{DiskCompletions, FirstSegments, FlushMethod, OpenError, Opened, measure_with};
 use ringraft_wal::opening::OpenProgress;
+use ringraft_wal::{Recovered, RecoveryError};
 use tracing::{info, warn};
 
 use super::load;
@@ -85,7 +85,8 @@ impl Opening<'_> {
                 true => repair.no_space(&error),
                 false => self.not_opened(&error),
             })?;
-        let machine = Shard::repairing(self.settings(), self.config.wal(self.shard), recovered, Box::new(disk));
+        let machine =
+            Shard::repairing(self.settings(&recovered), self.config.wal(self.shard), recovered, Box::new(disk));
         Ok(all_logs_are_made(self.node, self.counter).await?.then_some(machine))
     }
 
@@ -117,11 +118,11 @@ impl Opening<'_> {
                 return Err(Refusal::Other(HostError::Start { shard, reason, exit_code: exit::DATA_CORRUPT }));
             }
         };
-        Shard::from_log(self.settings(), config.wal(shard), recovered, loaded, Box::new(disk)).map(Some).map_err(
-            |error| {
+        Shard::from_log(self.settings(&recovered), config.wal(shard), recovered, loaded, Box::new(disk))
+            .map(Some)
+            .map_err(|error| {
                 Refusal::Other(HostError::Start { shard, reason: error.to_string(), exit_code: exit::CANNOT_START })
-            },
-        )
+            })
     }
 
     /// Pauses the start briefly if other processes want this core. Only a restarting node with at least two peers does
@@ -200,11 +201,13 @@ impl Opening<'_> {
         Ok(opened)
     }
 
-    fn settings(&self) -> ShardSettings {
+    fn settings(&self, log: &Recovered) -> ShardSettings {
         let Self { shard, config, node, .. } = *self;
         let (topology, initial) = (Arc::clone(node.board().topology()), node.initial.clone());
         let mut settings = config.shard_settings(shard, topology, initial, clock::incarnation());
         settings.shared = Arc::clone(&node.shared);
+        settings.log_id = log.log_id();
+        settings.promises = node.board().promises().clone();
         settings.security.random = (config.tls == Mode::Require).then_some(random as fn() -> u64);
         settings
     }

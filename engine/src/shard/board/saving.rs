@@ -10,6 +10,7 @@ use ringraft_net::wire::OldestProtocol;
 use super::NodeBoard;
 use crate::data_dir::layout;
 use crate::ports::cluster_protocol::ClusterProtocol;
+use crate::ports::promise_record::PromiseRecord;
 use crate::shard::lifecycle::introductions::Kept;
 use crate::shard::lifecycle::shutdown::End;
 use crate::shard::rules;
@@ -22,6 +23,8 @@ pub enum Save {
     Instances(Kept),
     /// The oldest protocol version of the members.
     Protocol(OldestProtocol),
+    /// What the shards need to judge the testimonies of their peers, and the writes that are known to be lost.
+    Promises(PromiseRecord),
     /// Enough other founders know this one, so it is no longer a newcomer.
     Admission,
     /// Whether the node is drained.
@@ -39,6 +42,7 @@ impl Save {
         match self {
             Self::Instances(_) => layout::INSTANCES,
             Self::Protocol(_) => layout::PROTOCOL,
+            Self::Promises(_) => layout::PROMISES,
             Self::Admission => layout::IDENTITY,
             Self::Drain(_) => layout::DRAINED,
             Self::Users(_) => layout::ACCESS,
@@ -55,6 +59,9 @@ pub(in crate::shard) struct Saved {
     /// 0 if the node had no budget, or does not know.
     pub(in crate::shard) budget_bytes: u64,
     protocol: Option<OldestProtocol>,
+    promises: PromiseRecord,
+    /// Another record was handed to the host, and may be on the disk although its write was not reported.
+    may_have_other_promises: bool,
     users: Option<Arc<Access>>,
     topology: Option<Arc<Topology>>,
     /// The number of shards that the topology wanted at the start.
@@ -95,11 +102,31 @@ impl NodeBoard {
         self.saved.protocol = kept;
     }
 
+    /// Sets the record that was read from `promises.json`.
+    pub fn recall_promises(&mut self, kept: PromiseRecord) {
+        self.promises = kept.clone();
+        self.saved.promises = kept;
+    }
+
+    /// The record that belongs in `promises.json`.
+    #[must_use]
+    pub fn promises(&self) -> &PromiseRecord {
+        &self.promises
+    }
+
+    /// Whether the disk has that record, and no other one can replace it.
+    #[must_use]
+    pub fn is_promise_record_saved(&self) -> bool {
+        !self.saved.may_have_other_promises && self.saved.promises == self.promises
+    }
+
     /// The files that are out of date, the most urgent first. Without TLS, the absence of users is not recorded.
     pub fn unsaved(&mut self, has_tls: bool) -> Vec<Save> {
         let instances = self.introductions.to_keep(&self.topology).map(Save::Instances);
         let oldest = self.cluster_protocol.oldest();
         let protocol = (self.saved.protocol != Some(oldest)).then_some(Save::Protocol(oldest));
+        self.saved.may_have_other_promises = !self.is_promise_record_saved();
+        let promises = self.saved.may_have_other_promises.then(|| Save::Promises(self.promises.clone()));
         let is_admitted = self.introductions.is_newcomer() && self.introductions.missing().is_empty();
         // A node that stops as wiped must not become a member.
         let admission = (is_admitted && self.life.end().is_none()).then_some(Save::Admission);
@@ -116,7 +143,7 @@ impl NodeBoard {
             .iter()
             .all(|post| post.memory.is_some_and(|memory| !memory.is_reloading) && post.left_bytes > Some(0));
         let budget = (fits && budget_bytes != self.saved.budget_bytes).then_some(Save::Budget(budget_bytes));
-        [instances.or(admission), protocol, drain, users, topology, budget].into_iter().flatten().collect()
+        [instances.or(admission), promises, protocol, drain, users, topology, budget].into_iter().flatten().collect()
     }
 
     /// Records that the file is durable.
@@ -124,6 +151,10 @@ impl NodeBoard {
         match save {
             Save::Instances(kept) => self.introductions.kept(&kept),
             Save::Protocol(oldest) => self.saved.protocol = Some(oldest),
+            Save::Promises(record) => {
+                self.saved.promises = record;
+                self.saved.may_have_other_promises = false;
+            }
             Save::Admission => self.introductions.take_part(),
             Save::Drain(is_drained) => self.saved.is_drained = is_drained,
             Save::Users(access) => self.saved.users = Some(access),

@@ -66,7 +66,9 @@ impl Shard {
         let groups = Groups::new(settings.shard, settings.shards, settings.groups);
         let repair = Repair::begin(groups.ids().collect(), true, settings.incarnation);
         let wal = Wal::new(wal_config, recovered, &mut *disk);
-        Self { repair, ..Self::new(settings, groups, wal, disk) }
+        let mut shard = Self { repair, ..Self::new(settings, groups, wal, disk) };
+        shard.witness.on_log_discarded();
+        shard
     }
 
     /// Notifies a shard that has just started that the host still keeps a damaged log of it.
@@ -81,7 +83,11 @@ impl Shard {
 
     /// The host has done the [`Self::repair_step`].
     pub fn advance_repair(&mut self) {
-        self.repair.advance(&mut port!(self));
+        let has_renewed_promises = self.repair.advance(&mut port!(self));
+        if has_renewed_promises {
+            self.witness.on_promises_renewed(&port!(self));
+            self.update_peers_port();
+        }
     }
 
     /// Sets the ticks between two passes of the scrub. 0, the initial value, turns the scrub off.

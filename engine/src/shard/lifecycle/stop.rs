@@ -43,10 +43,11 @@ impl Shard {
     }
 
     /// Whether the end of the log is confirmed by its durability marks (empty batches after the last flush) and
-    /// recorded in `wal.reach`. This is never true while the log is still being written, as it is on a follower that
+    /// recorded in `wal.reach`, and any conflict is stored.
+    /// This is never true while the log is still being written, as it is on a follower that
     /// accepts entries.
     #[must_use]
     pub fn is_marked(&self) -> bool {
-        !self.io.storage.wal.wants_mark() && self.io.storage.wal.is_reach_noted()
+        !self.io.storage.wal.wants_mark() && self.io.storage.wal.is_reach_noted() && self.witness.are_conflicts_saved()
     }
 }

@@ -10,6 +10,7 @@ use ringraft_raft::{GroupId, NodeId};
 
 use crate::shard::lifecycle::replica_start::floor;
 use crate::shard::port::ShardPort;
+use crate::shard::witness::Conflicts;
 
 /// The answers that wait until a WAL batch is durable, each with that batch's sequence number. At most one per peer.
 #[derive(Debug, Default)]
@@ -23,6 +24,7 @@ impl Answers {
         from: NodeId,
         question: RepairQuestion,
         has_log: bool,
+        conflicts: &Conflicts,
         shard: &mut ShardPort<'_>,
     ) {
         if self.0.get(&from).is_some_and(|(_, answer)| answer.question == question) {
@@ -30,11 +32,21 @@ impl Answers {
         }
         shard.groups.for_each(|group| group.on_log_discarded(from, shard.io));
         let members = shard.groups.iter().flat_map(|group| group.core().membership().members());
+
+        // Nobody can get the entries of a replica that abstains, so only its term is a bound.
+        let describe = |group: GroupId| {
+            let whole = witness(group, from, shard);
+            if conflicts.abstains(group.0) {
+                GroupWitness { term: whole.term, ..GroupWitness::default() }
+            } else {
+                whole
+            }
+        };
         let answer = RepairAnswer {
             question,
             epoch: shard.settings.topology.epoch(),
             members: members.map(|node| node.0).collect::<BTreeSet<_>>().into_iter().collect(),
-            groups: shard.groups.ids().filter(|_| has_log).map(|group| witness(group, from, shard)).collect(),
+            groups: shard.groups.ids().filter(|_| has_log).map(describe).collect(),
         };
         self.0.insert(from, (shard.io.storage.wal.accepted_sequence(), answer));
     }
@@ -49,7 +61,7 @@ impl Answers {
 }
 
 /// What this shard knows about a group: its term, its last entry, and whether `asker` is a member.
-fn witness(group: GroupId, asker: NodeId, shard: &ShardPort<'_>) -> GroupWitness {
+pub(super) fn witness(group: GroupId, asker: NodeId, shard: &ShardPort<'_>) -> GroupWitness {
     let wal = &shard.io.storage.wal;
     let (term, floor) = (wal.hard_state(group.0).map_or(0, |state| state.current_term), floor(wal.beginning(group.0)));
     let stored = GroupWitness { term, floor_term: floor.term, floor_index: floor.index, ..GroupWitness::default() };

@@ -31,6 +31,8 @@ pub(super) struct Bound {
     pub(super) floor: EntryId,
     /// Another node knows this one as a member.
     pub(super) is_member: bool,
+    /// This node has an older copy of the group, and no other voter has any.
+    pub(super) is_only_copy: bool,
 }
 
 /// Why the answers give no bound for a group.
@@ -51,12 +53,25 @@ pub(super) struct Inquiry {
     earlier: BTreeMap<NodeId, RepairAnswer>,
     /// The nodes that have discarded their own log.
     pub(super) repairing: BTreeSet<NodeId>,
+    /// What this shard's own log says of the groups, if it is an older copy.
+    kept: BTreeMap<GroupId, GroupWitness>,
 }
 
 impl Inquiry {
     pub(super) fn new(incarnation: u64) -> Self {
         let question = RepairQuestion { incarnation, round: 0 };
-        Self { question, answers: BTreeMap::new(), earlier: BTreeMap::new(), repairing: BTreeSet::new() }
+        Self {
+            question,
+            answers: BTreeMap::new(),
+            earlier: BTreeMap::new(),
+            repairing: BTreeSet::new(),
+            kept: BTreeMap::new(),
+        }
+    }
+
+    /// Makes this the inquiry of a shard that has `kept` an older copy of its groups. It begins with `round`.
+    pub(super) fn of_older_copy(self, round: u64, kept: BTreeMap<GroupId, GroupWitness>) -> Self {
+        Self { question: RepairQuestion { round, ..self.question }, kept, ..self }
     }
 
     pub(super) fn on_answer(&mut self, from: NodeId, answer: RepairAnswer) {
@@ -104,6 +119,9 @@ impl Inquiry {
         let of_group = |(at, group)| {
             let [before, now] = [&earlier, &self.earlier]
                 .map(|answers| answers.values().map(|answer| answer.groups[at]).collect::<Vec<GroupWitness>>());
+            if let Some(own) = self.kept.get(&group) {
+                return Some(bound_beside(group, own, &now));
+            }
             match bound(group, &now) {
                 Err(NoBound::OnlyCopy(_)) if !before.iter().map(last).eq(now.iter().map(last)) => None,
                 found => Some(found),
@@ -123,11 +141,34 @@ fn bound(group: GroupId, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
     // nobody could be elected.
     let highest = witnesses.iter().filter(|witness| witness.is_voter).map(last).max();
     let floor = highest.filter(|_| !best.is_some_and(|best| best.asker_votes_alone)).ok_or(NoBound::OnlyCopy(group))?;
-    if witnesses.iter().any(|witness| EntryId { term: witness.floor_term, index: witness.floor_index } > floor) {
+    if witnesses.iter().any(|witness| floor_of(witness) > floor) {
         return Err(NoBound::Uncovered(group));
     }
     let term = witnesses.iter().map(|witness| witness.term).max().unwrap_or(0);
-    Ok(Bound { group, term, floor, is_member: witnesses.iter().any(|witness| witness.names_asker) })
+    let is_member = witnesses.iter().any(|witness| witness.names_asker);
+    Ok(Bound { group, term, floor, is_member, is_only_copy: false })
+}
+
+/// The bound for a shard that has an older copy, its `own`. Unlike a damaged log, that is something to go on with even
+/// if no other node has the group.
+fn bound_beside(group: GroupId, own: &GroupWitness, witnesses: &[GroupWitness]) -> Result<Bound, NoBound> {
+    let all = || witnesses.iter().chain([own]);
+    let highest = all().filter(|witness| witness.is_voter).map(last).max().unwrap_or(EntryId::ZERO);
+    if witnesses.iter().any(|witness| floor_of(witness) > highest) {
+        return Err(NoBound::Uncovered(group));
+    }
+
+    Ok(Bound {
+        group,
+        term: all().map(|witness| witness.term).max().unwrap_or(0),
+        floor: highest.max(floor_of(own)),
+        is_member: witnesses.iter().any(|witness| witness.names_asker),
+        is_only_copy: own.asker_votes_alone && !witnesses.iter().any(|witness| witness.is_voter),
+    })
+}
+
+fn floor_of(witness: &GroupWitness) -> EntryId {
+    EntryId { term: witness.floor_term, index: witness.floor_index }
 }
 
 #[cfg(test)]
@@ -177,7 +218,10 @@ mod tests {
         answer(&mut inquiry, 2, &[], holder(4, 4, 11));
         answer(&mut inquiry, 3, &[], holder(6, 3, 30));
         let floor = EntryId { term: 4, index: 11 };
-        assert_eq!(end(&mut inquiry), Some(Ok(vec![Bound { group: GROUP, term: 6, floor, is_member: true }])));
+        assert_eq!(
+            end(&mut inquiry),
+            Some(Ok(vec![Bound { group: GROUP, term: 6, floor, is_member: true, is_only_copy: false }]))
+        );
     }
 
     #[test]
@@ -238,6 +282,20 @@ mod tests {
         let learner = GroupWitness { is_voter: false, ..holder(5, 5, 11) };
         assert_eq!(bound(GROUP, &[learner, holder(5, 5, 10)]).map(|bound| bound.floor.index), Ok(10));
         assert_eq!(bound(GROUP, &[learner]), Err(NoBound::OnlyCopy(GROUP)));
+    }
+
+    #[test]
+    fn an_older_copy_counts_as_a_witness_and_goes_on_alone_if_it_must() {
+        let floor = |own, others: &[GroupWitness]| {
+            bound_beside(GROUP, &own, others).map(|bound| (bound.term, bound.floor.index, bound.is_only_copy))
+        };
+        assert_eq!(floor(holder(2, 2, 5), &[holder(4, 3, 9), holder(2, 2, 1)]), Ok((4, 9, false)));
+        assert_eq!(floor(holder(5, 5, 7), &[holder(4, 3, 9)]), Ok((5, 7, false)));
+
+        let alone = GroupWitness { asker_votes_alone: true, ..holder(2, 2, 5) };
+        assert_eq!(floor(alone, &[GroupWitness::default()]), Ok((2, 5, true)));
+        let promised = GroupWitness { floor_term: 2, floor_index: 9, ..GroupWitness::default() };
+        assert_eq!(floor(alone, &[promised]), Err(NoBound::Uncovered(GROUP)));
     }
 
     #[test]

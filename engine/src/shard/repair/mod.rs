@@ -11,6 +11,10 @@
 //! A change of the number of shards can put groups of a damaged log beside intact ones (`data_dir/carry.rs`). Such a
 //! shard keeps its log and its intact replicas, and the following applies only to the lost groups.
 //!
+//! An *older copy* of a log (`witness/`) is whole, but lacks promises. The shard keeps that log too, and its replicas,
+//! which take no part until the bounds of all groups are durable. So it still answers the questions of others, and a
+//! cluster whose nodes were all put back, each to another moment, goes on with the newest entries that any of them has.
+//!
 //! Invariants:
 //! - The shard has no replica, so it neither votes nor acknowledges, until the new log has replaced the damaged one.
 //!   Until then a restart discards the new log, and the shard asks again.
@@ -22,14 +26,16 @@ mod inquiry;
 
 use ringraft_net::status_report::RepairProgress;
 use ringraft_net::wire;
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::{GroupId, HardState, NodeId};
 use ringraft_wal::{LOST, WalError};
 
 use self::answers::Answers;
 use self::inquiry::{Bound, Inquiry, NoBound};
+use super::groups::Groups;
 use super::lifecycle::replicas;
 use super::port::ShardPort;
 use super::rules;
+use super::witness::Conflicts;
 use crate::data_dir::Task;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::storage::Storage;
@@ -85,6 +91,8 @@ pub(super) struct Repair {
     lost: Vec<GroupId>,
     /// The shard runs on a log that the next start would discard.
     is_log_new: bool,
+    /// The log is an older copy. This stays set until the replicas have caught up.
+    is_of_older_copy: bool,
     /// The batch of the log that holds the newest bound.
     bounds_sequence: u64,
     answers: Answers,
@@ -97,6 +105,47 @@ impl Repair {
     pub(super) fn begin(lost: Vec<GroupId>, is_log_new: bool, incarnation: u64) -> Self {
         let stage = Stage::Asking { inquiry: Inquiry::new(incarnation), missing: Vec::new(), uncovered: None };
         Self { stage: (is_log_new || !lost.is_empty()).then_some(stage), lost, is_log_new, ..Self::default() }
+    }
+
+    /// Begins to ask about all groups, because `witness` remembers more of the log than it has. Returns `false` if the
+    /// shard asks about all of them already.
+    pub(super) fn begin_for_older_copy(&mut self, witness: NodeId, shard: &mut ShardPort<'_>) -> bool {
+        if self.is_log_new || self.is_older_copy() {
+            return false;
+        }
+
+        // An earlier inquiry of this process has had at most one round for each tick, so no old answer counts.
+        let kept = shard.groups.ids().filter(|group| shard.io.storage.wal.beginning(group.0) != Some(LOST));
+        let kept = kept.map(|group| (group, answers::witness(group, shard.settings.node, shard))).collect();
+        let inquiry = Inquiry::new(shard.settings.incarnation).of_older_copy(shard.ticks + 1, kept);
+
+        self.stage = Some(Stage::Asking { inquiry, missing: Vec::new(), uncovered: None });
+        self.lost = shard.groups.ids().filter(|group| shard.groups.get(*group).is_none()).collect();
+        self.is_of_older_copy = true;
+
+        let text = format!(
+            "node {} remembers more than the log of shard {} has: it is an older copy, or its disk has lost flushed \
+             writes. The shard takes no part until all nodes have told it what it may have promised",
+            witness.0, shard.settings.shard
+        );
+        shard.io.warnings.news("older copy", text);
+        true
+    }
+
+    /// Whether the log is an older copy, and lacks the bounds.
+    #[inline]
+    pub(super) fn is_older_copy(&self) -> bool {
+        self.is_of_older_copy && !matches!(self.stage, Some(Stage::Filling))
+    }
+
+    /// Whether the shard runs on a log that the next start would discard.
+    pub(super) fn is_log_new(&self) -> bool {
+        self.is_log_new
+    }
+
+    /// Whether the shard does not know yet what it may have promised in `group`.
+    pub(super) fn asks_about(&self, group: GroupId) -> bool {
+        self.is_older_copy() || self.lacks(group)
     }
 
     /// Goes on with a repair that began before this start.
@@ -114,8 +163,14 @@ impl Repair {
         self.lost.binary_search(&group).is_ok()
     }
 
-    pub(super) fn on_question(&mut self, from: NodeId, question: wire::RepairQuestion, shard: &mut ShardPort<'_>) {
-        self.answers.on_question(from, question, !self.is_log_new, shard);
+    pub(super) fn on_question(
+        &mut self,
+        from: NodeId,
+        question: wire::RepairQuestion,
+        conflicts: &Conflicts,
+        shard: &mut ShardPort<'_>,
+    ) {
+        self.answers.on_question(from, question, !self.is_log_new, conflicts, shard);
     }
 
     pub(super) fn on_answer(
@@ -128,7 +183,7 @@ impl Repair {
             return Err(PeerError::RepairAnswer { from, groups: answer.groups.len() });
         }
         let mut groups = shard.groups.ids();
-        answer.groups.retain(|_| groups.next().is_some_and(|group| self.lacks(group)));
+        answer.groups.retain(|_| groups.next().is_some_and(|group| self.asks_about(group)));
         if answer.groups.iter().any(|witness| witness.floor_term == LOST.term) {
             answer.groups.clear(); // that node has lost one of the same groups
         }
@@ -141,10 +196,11 @@ impl Repair {
     /// Once per tick.
     pub(super) fn tick(&mut self, shard: &mut ShardPort<'_>) {
         self.answers.send(shard);
+        let asked = if self.stage.is_some() { self.asked(shard.groups) } else { Vec::new() };
         match &mut self.stage {
             Some(Stage::Asking { inquiry, missing, uncovered }) => {
                 let (topology, me) = (&shard.settings.topology, shard.settings.node);
-                let ended = inquiry.end_round(self.lost.iter().copied(), topology, me);
+                let ended = inquiry.end_round(asked.into_iter(), topology, me);
                 *missing = inquiry.missing(topology, me);
                 match ended {
                     Some(Ok(bounds)) => self.stage = Some(Stage::Writing(bounds)),
@@ -160,7 +216,7 @@ impl Repair {
             }
             Some(Stage::Writing(bounds)) => {
                 // A full log has space at a later tick, and a poisoned one stops the shard.
-                while bounds.last().is_some_and(|bound| write(bound, shard).is_ok()) {
+                while bounds.last().is_some_and(|bound| write(bound, shard)) {
                     bounds.pop();
                     self.bounds_sequence = shard.io.storage.wal.accepted_sequence();
                 }
@@ -170,6 +226,11 @@ impl Repair {
         if shard.settings.is_report_due(shard.ticks) {
             self.warn(shard);
         }
+    }
+
+    /// The groups whose bounds the shard lacks.
+    fn asked(&self, groups: &Groups) -> Vec<GroupId> {
+        groups.ids().filter(|group| self.asks_about(*group)).collect()
     }
 
     pub(super) fn step(&self, shard: &ShardPort<'_>) -> Option<RepairStep> {
@@ -188,8 +249,8 @@ impl Repair {
         }
     }
 
-    /// The host has done the step.
-    pub(super) fn advance(&mut self, shard: &mut ShardPort<'_>) {
+    /// The host has done the step. Returns whether the log now holds the bounds, which it lacked before.
+    pub(super) fn advance(&mut self, shard: &mut ShardPort<'_>) -> bool {
         if let Some(Stage::Writing(_)) = self.stage.take() {
             debug_assert!(
                 rules::may_replace_log(true, shard.io.storage.wal.durable_sequence(), self.bounds_sequence),
@@ -202,13 +263,16 @@ impl Repair {
                     replicas::start_empty(group, shard.io.storage.wal.accepted_sequence(), shard);
                 }
             }
+            true
         } else {
+            self.is_of_older_copy = false;
             shard.io.counters.repairs += 1;
             shard.io.warnings.end(self.topic);
+            false
         }
     }
 
-    pub(super) fn status(&self, groups: &super::groups::Groups) -> Option<RepairProgress> {
+    pub(super) fn status(&self, groups: &Groups) -> Option<RepairProgress> {
         let waits_for = match self.stage.as_ref()? {
             Stage::Asking { missing, .. } => missing.iter().map(|node| node.0).collect(),
             Stage::Writing(_) | Stage::Failed(_) => Vec::new(),
@@ -220,7 +284,7 @@ impl Repair {
         Some(RepairProgress {
             stage: String::from("asking"),
             waits_for,
-            groups_left: self.lost.iter().map(|group| group.0).collect(),
+            groups_left: self.asked(groups).iter().map(|group| group.0).collect(),
         })
     }
 
@@ -262,12 +326,16 @@ impl Repair {
             _ => ("repair: writing", String::from("its disk")),
         };
         shard.io.warnings.end(std::mem::replace(&mut self.topic, topic));
-        shard.io.warnings.state(topic, format!("shard {at} repairs its damaged log, and waits for {cause}"));
+        let log = if self.is_of_older_copy { "an older copy of its log" } else { "its damaged log" };
+        shard.io.warnings.state(topic, format!("shard {at} repairs {log}, and waits for {cause}"));
         if ["repair: links", "repair: other damage", "repair: entries", "repair: space"].contains(&topic) {
             shard.io.warnings.call_operator(topic);
         }
     }
 }
+
+/// The status reports the lost writes of a group without another replica for a day.
+const ONLY_COPY_WARNING_US: u64 = 24 * 3_600 * 1_000_000;
 
 const MANUAL: &str = "See \"The log is damaged\" in recovery.md";
 
@@ -281,11 +349,28 @@ fn is_settled(Storage { wal, .. }: &Storage) -> bool {
     wal.durable_sequence() == wal.accepted_sequence() && !wal.wants_mark()
 }
 
-fn write(bound: &Bound, shard: &mut ShardPort<'_>) -> Result<(), WalError> {
-    let Bound { group, term, floor, is_member } = *bound;
+/// Appends the bounds of a group to the log. Returns `false` if that has no space for them, or has failed.
+fn write(bound: &Bound, shard: &mut ShardPort<'_>) -> bool {
+    if bound.is_only_copy {
+        let text = format!(
+            "no other node has group {}, so all that was written to it after the older copy was made is lost",
+            bound.group.0
+        );
+        shard.io.warnings.raise("only copy", text, ONLY_COPY_WARNING_US);
+    }
+
+    let state = rules::hard_state_after_repair(bound.term, shard.settings.node);
+    match shard.groups.get_mut(bound.group) {
+        Some(replica) => replica.keep_forgotten_promises(state, bound.floor, shard.io),
+        None => write_without_replica(bound, state, shard).is_ok(),
+    }
+}
+
+fn write_without_replica(bound: &Bound, state: Option<HardState>, shard: &mut ShardPort<'_>) -> Result<(), WalError> {
+    let Bound { group, floor, is_member, .. } = *bound;
     let me = shard.settings.node;
     let Storage { wal, disk, .. } = &mut shard.io.storage;
-    if let Some(state) = rules::hard_state_after_repair(term, me) {
+    if let Some(state) = state {
         wal.append_hard_state(group.0, state.current_term, state.voted_for.map(|node| node.0), disk.as_mut())?;
     }
     let held = is_member || group == CONTROL_GROUP || shard.settings.topology.replicas(group).contains(&me);

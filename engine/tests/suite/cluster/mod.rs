@@ -35,7 +35,7 @@ pub(crate) struct Node {
     /// The node is paused while its clock advances. Its incoming messages are queued.
     pub(crate) paused: bool,
     inbox: Vec<(u64, Vec<u8>)>,
-    settings: ShardSettings,
+    pub(crate) settings: ShardSettings,
 }
 
 impl Deref for Node {

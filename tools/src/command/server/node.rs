@@ -44,7 +44,6 @@ Exit codes (tools/docs/troubleshoot.md says what to do):
   66 the data directory belongs to another node or cluster
   70 the disk failed a write or a flush
   71 a shard made no progress
-  72 this node's data differs from the leader's
   73 this machine or container does not let the node start
   74 another process uses the data directory
   75 the node was removed from the cluster";

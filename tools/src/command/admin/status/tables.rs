@@ -63,6 +63,7 @@ fn state(shards: &[&ShardReport], is_joining: bool, keeps_crashing: bool) -> &'s
     let any = |holds: fn(&ShardReport) -> bool| shards.iter().any(|shard| holds(shard));
     let states = [
         (any(|shard| shard.stopping), "stopping"),
+        (any(ShardReport::holds_lost_writes), "holds lost writes"),
         (any(|shard| shard.disk_stalled), "disk stalled"),
         (any(|shard| shard.wal.full), "disk full"),
         (any(|shard| shard.repair.is_some()), "repairing"),

@@ -100,6 +100,11 @@ fn troubled_nodes(status: &ClusterReport) -> Vec<String> {
     let is_out_of_memory = |shard: &ShardReport| shard.room.memory_room_bytes == Some(0);
 
     let troubles = [
+        (
+            status.holders_of_lost_writes(),
+            "holds writes that the others have lost",
+            "hold writes that the others have lost",
+        ),
         (status.doubled_nodes(), "runs twice", "run twice"),
         (status.crashing_nodes().into_keys().collect(), "keeps crashing", "keep crashing"),
         (nodes_where(|shard| shard.needs_operator), "asks you to act", "ask you to act"),

@@ -108,7 +108,11 @@ fn a_worker_writes_the_log_only_where_the_time_of_its_file_goes_into_a_journal()
     const PUTS: u64 = 200;
     const SECTOR_BYTES: u64 = 512;
 
-    for (option, shard_writes) in [("", false), (",lazytime", true)] {
+    // On which kernels the option counts is tested beside `Mount`.
+    let ext4 = ringraft_wal::mount_of("1 0 8:0 / / rw - ext4 /dev/sda rw", Path::new("/")).unwrap();
+    let gains_by_lazytime = ext4.gains_by_lazytime(|path| fs::read_to_string(path).ok());
+
+    for (option, shard_writes) in [("", false), (",lazytime", gains_by_lazytime)] {
         let (_place, dir) = (place(), temp_dir());
         let mounted = Mounted::image_of("ext4", dir.path(), 320 << 20, option);
         let (node, address) = start(Command::new(binary()), dir.path(), &mounted.at.join("data"), "io_uring");

@@ -1,8 +1,22 @@
 //! The file system that a directory is on, from the kernel's list of mounts (proc_pid_mountinfo(5)).
+//!
+//! A write changes the time of its file. If that time goes into a journal whose commit waits for a paused disk, the writing
+//! thread sleeps. Whether it does depends on the file system, on the option `lazytime`, and on the kernel:
+//!
+//! | Linux | ext4 with a journal and `lazytime` | XFS |
+//! |---|---|---|
+//! | before 6.0 | not relied on | may sleep: `xfs_file_write_checks` calls `file_modified` |
+//! | 6.1 | `generic_update_time` only marks the time as dirty | `kiocb_modified` declines each new time, also with `lazytime` |
+//! | 6.12 | may sleep: `inode_update_timestamps` raises `i_version` with each new time | as in 6.1 |
+//! | from 7.1 | as in 6.1, by commit 834e98acb748 | `lazytime` spares the write that, by commit 85c871a02b03 |
+//!
+//! Invariant: `lazytime` counts only in 6.1 and from 7.1. Distributions backport changes to many other releases, so their
+//! numbers prove nothing.
 
 use std::fs;
 use std::path::Path;
 
+use procfs_core::KernelVersion;
 use procfs_core::process::MountInfo;
 
 /// The size that tmpfs gives an empty directory: `2 * BOGO_DIRENT_SIZE` in Linux's `mm/shmem.c`.
@@ -19,17 +33,29 @@ pub struct Mount {
     pub device: String,
     /// It is an overlay that is configured to skip flushes.
     is_volatile: bool,
-    /// It has the option `lazytime`, which keeps the new time of a file in memory.
+    /// It has the option `lazytime`, with which some kernels keep the new time of a file in memory.
     is_lazy: bool,
 }
 
 impl Mount {
+    /// Whether the option `lazytime` would let each write of this file system pass its journal, on the running kernel.
+    /// `read` returns the text of a file in `/proc`.
+    #[must_use]
+    pub fn gains_by_lazytime(&self, read: impl Fn(&str) -> Option<String>) -> bool {
+        let Some(kernel) = kernel(read) else { return false };
+        match self.kind.as_str() {
+            "ext4" => kernel == (6, 1) || kernel >= (7, 1),
+            "xfs" => kernel >= (7, 1),
+            _ => false,
+        }
+    }
+
     /// Whether a write that changes the time of its file must put that time into a journal; `None` if that is unknown.
-    /// `read` returns the text of a file in `/sys`.
+    /// `read` returns the text of a file in `/sys` or `/proc`.
     #[must_use]
     pub fn journals_times(&self, read: impl Fn(&str) -> Option<String>) -> Option<bool> {
         match self.kind.as_str() {
-            "ext4" | "xfs" if self.is_lazy => Some(false),
+            "ext4" | "xfs" if self.is_lazy && self.gains_by_lazytime(&read) => Some(false),
             "xfs" => Some(true),
             "ext4" => {
                 let device = read(&format!("/sys/dev/block/{}/uevent", self.device))?;
@@ -43,11 +69,19 @@ impl Mount {
 
     /// Whether the thread that submits a direct overwrite to io_uring may sleep in it.
     ///
-    /// io_uring first tries a write on that thread, and asks the file system not to wait. XFS then declines a write that
-    /// needs its journal, and a kernel worker repeats it. ext4 goes ahead, and waits for a commit that the disk holds up.
+    /// io_uring first tries a write on that thread, and asks the file system not to wait. From Linux 6.0, XFS then declines
+    /// a write that needs its journal, and a kernel worker repeats it. ext4 goes ahead, and waits for a commit that the disk
+    /// holds up.
     fn write_may_sleep(&self, read: impl Fn(&str) -> Option<String>) -> bool {
-        self.kind != "xfs" && self.journals_times(read) != Some(false)
+        let declines = self.kind == "xfs" && kernel(&read).is_some_and(|kernel| kernel >= (6, 0));
+        !declines && self.journals_times(read) != Some(false)
     }
+}
+
+/// The major and the minor number of the running kernel.
+fn kernel(read: impl Fn(&str) -> Option<String>) -> Option<(u8, u8)> {
+    let version: KernelVersion = read("/proc/sys/kernel/osrelease")?.trim().parse().ok()?;
+    Some((version.major, version.minor))
 }
 
 /// The innermost mount that holds `dir`, by the text of `/proc/self/mountinfo`.
@@ -134,10 +168,30 @@ mod tests {
             let read = |path: &str| match path {
                 "/sys/dev/block/253:1/uevent" => Some(String::from("MAJOR=253\nMINOR=1\nDEVNAME=dm-1\n")),
                 "/sys/fs/ext4/dm-1/journal_task" => journal_task.map(String::from),
+                "/proc/sys/kernel/osrelease" => Some(String::from("7.3.0\n")),
                 _ => None,
             };
             let found = mount(&format!("1 0 253:1 / / rw - {described}")).unwrap();
             assert_eq!(found.write_may_sleep(read), may_sleep, "{described} with {journal_task:?}");
+        }
+    }
+
+    #[test]
+    fn a_mount_is_safe_only_on_the_kernels_whose_source_says_so() {
+        for (release, ext4_may_sleep, xfs_may_sleep) in [
+            ("5.14.0-503.el9.x86_64", true, true),
+            ("6.1.0-50-cloud-amd64", false, false),
+            ("6.8.0-60-generic", true, false),
+            ("6.12.124+deb12-cloud-amd64", true, false),
+            ("7.0.3", true, false),
+            ("7.1.0", false, false),
+            ("8.0.0", false, false),
+            ("unknown", true, true),
+        ] {
+            let read = |path: &str| (path == "/proc/sys/kernel/osrelease").then(|| format!("{release}\n"));
+            let may_sleep =
+                |kind| mount(&format!("1 0 8:0 / / rw - {kind} /dev/sda rw,lazytime")).unwrap().write_may_sleep(read);
+            assert_eq!([may_sleep("ext4"), may_sleep("xfs")], [ext4_may_sleep, xfs_may_sleep], "{release}");
         }
     }
 

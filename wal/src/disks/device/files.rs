@@ -8,6 +8,7 @@
 //! or an error. A flush is never tried again: after its failure, the kernel may have dropped the bytes.
 //! This module knows nothing of logs or snapshots.
 
+use std::cell::Cell;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::fd::AsFd;
@@ -141,7 +142,7 @@ impl Backend {
 
     pub(crate) async fn open(self, path: &Path, flags: OFlags) -> io::Result<DiskFile> {
         if let Some(host) = self.threads() {
-            return Ok(DiskFile { handle: Handle::Plain(PlainFile::open(host, path, flags).await?), backend: self });
+            return Ok(DiskFile::new(Handle::Plain(PlainFile::open(host, path, flags).await?), self));
         }
 
         // A read would put its time of access into the journal. Only the owner of a file may turn that off.
@@ -158,7 +159,7 @@ impl Backend {
         let mut options = OpenOptions::new();
         options.read(!flags.contains(OFlags::WRONLY)).write(flags.intersects(OFlags::WRONLY | OFlags::RDWR));
         let opened = options.custom_flags(flags.bits().cast_signed()).dma_open(path).await;
-        Ok(DiskFile { handle: Handle::Glommio(Rc::new(opened.map_err(from_glommio)?)), backend: self })
+        Ok(DiskFile::new(Handle::Glommio(Rc::new(opened.map_err(from_glommio)?)), self))
     }
 
     /// Creates a new file. An existing one is unlinked first, because a dead process may still have writes in flight to it.
@@ -212,6 +213,8 @@ impl DirectoryHandle {
 pub(crate) struct DiskFile {
     handle: Handle,
     backend: Backend,
+    /// Whether a write through this descriptor has ended.
+    is_written: Rc<Cell<bool>>,
 }
 
 #[derive(Clone)]
@@ -221,13 +224,20 @@ enum Handle {
 }
 
 impl DiskFile {
+    fn new(handle: Handle, backend: Backend) -> Self {
+        Self { handle, backend, is_written: Rc::default() }
+    }
+
     pub(crate) async fn write(&self, lane: Lane, bytes: &Rc<DmaBuffer>, offset: u64) -> io::Result<()> {
         let mut rest = Rc::clone(bytes);
         let mut retries = 0;
         loop {
             let done = bytes.len() - rest.len();
             let error = match self.write_once(lane, Rc::clone(&rest), offset + done as u64).await {
-                Ok(count) if count == rest.len() => return Ok(()),
+                Ok(count) if count == rest.len() => {
+                    self.is_written.set(true);
+                    return Ok(());
+                }
                 // If a short write has a cause, such as a full disk, Linux reports it with the next one.
                 Ok(count) => {
                     if count >= SECTOR_BYTES {
@@ -247,9 +257,13 @@ impl DiskFile {
     }
 
     async fn write_once(&self, lane: Lane, bytes: Rc<DmaBuffer>, offset: u64) -> io::Result<usize> {
-        match (&self.handle, self.backend.host_of(lane)) {
+        // Even with `lazytime`, ext4 journals the first write to a file that it has read from the disk, as after a reboot:
+        // `ext4_iget` marks its `i_version` as queried. So that write takes the way of those that may sleep.
+        let way = if self.is_written.get() { lane } else { Lane::Background };
+
+        match (&self.handle, self.backend.host_of(way)) {
             (Handle::Glommio(file), Some(host)) => {
-                host.write(Rc::clone(file), bytes, offset, self.backend.may_sleep(lane)).await
+                host.write(Rc::clone(file), bytes, offset, self.backend.may_sleep(way)).await
             }
             (Handle::Glommio(file), None) => file.write_rc_at(bytes, offset).await.map_err(from_glommio),
             (Handle::Plain(file), _) => file.write(lane, bytes.as_bytes(), offset).await,
@@ -348,5 +362,68 @@ impl DiskFile {
         if bytes > 0 {
             self.preallocate(bytes, FallocateFlags::KEEP_SIZE).await.ok();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::super::host::Task;
+    use super::*;
+
+    /// Writes through glommio, and notes for each write whether it was told that it may sleep.
+    #[derive(Default)]
+    struct NotingHost(RefCell<Vec<bool>>);
+
+    impl DiskHost for NotingHost {
+        fn spawn(&self, task: Task<()>, _: bool) {
+            ::glommio::spawn_local(task).detach();
+        }
+
+        fn sleep(&self, time: Duration) -> Task<()> {
+            Box::pin(::glommio::timer::sleep(time))
+        }
+
+        fn pause(&self, time: Duration) -> Task<()> {
+            self.sleep(time)
+        }
+
+        fn on_retry(&self, _: String) {}
+
+        fn has_io_uring(&self) -> bool {
+            true
+        }
+
+        fn write(&self, file: Rc<DmaFile>, bytes: Rc<DmaBuffer>, at: u64, may_sleep: bool) -> Task<io::Result<usize>> {
+            self.0.borrow_mut().push(may_sleep);
+            Box::pin(async move { file.write_rc_at(bytes, at).await.map_err(from_glommio) })
+        }
+
+        fn flush(&self, file: Rc<DmaFile>) -> Task<io::Result<usize>> {
+            Box::pin(async move { file.fdatasync().await.map(|()| 0).map_err(from_glommio) })
+        }
+
+        fn on_thread(&self, _: Lane, call: Box<dyn FnOnce() + Send>) -> Task<()> {
+            Box::pin(async move { call() })
+        }
+    }
+
+    #[test]
+    #[ignore = "needs io_uring"]
+    fn only_the_first_write_to_a_file_leaves_io_uring_to_a_worker_on_a_safe_mount() {
+        let directory = tempfile::tempdir().unwrap();
+        let host: &NotingHost = Box::leak(Box::default());
+        let backend = Backend { host: Some(host), is_polled: false, log_may_sleep: false };
+
+        ::glommio::LocalExecutor::default().run(async {
+            let file = backend.open(&directory.path().join("log"), OFlags::WRONLY | OFlags::CREATE).await.unwrap();
+            for _ in 0..3 {
+                file.clone().write(Lane::Log, &padded(&[], 4_096), 0).await.unwrap();
+            }
+            file.close().await.unwrap();
+        });
+
+        assert_eq!(*host.0.borrow(), [true, false, false]);
     }
 }

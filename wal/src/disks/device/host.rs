@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ::glommio::io::{DmaBuffer, DmaFile};
 
-type Task<T> = Pin<Box<dyn Future<Output = T>>>;
+pub(super) type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
 /// The queue that an operation takes, so that a commit never waits behind a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -28,6 +28,8 @@ pub(super) struct LogMount {
     pub(super) mount: Mount,
     /// A write that changes the time of its file must put that time into a journal.
     pub(super) journals_times: bool,
+    /// On this kernel, the option `lazytime` would spare the writes that.
+    pub(super) gains_by_lazytime: bool,
 }
 
 /// A disk.
@@ -78,7 +80,8 @@ impl LogMount {
     fn read(tree: &Tree, mounts: &str, dir: &Path) -> Option<Self> {
         let mount = mount_of(mounts, &tree.resolved(dir))?;
         let journals_times = mount.journals_times(|path| tree.text(path))?;
-        Some(Self { mount, journals_times })
+        let gains_by_lazytime = mount.gains_by_lazytime(|path| tree.text(path));
+        Some(Self { mount, journals_times, gains_by_lazytime })
     }
 }
 

@@ -42,13 +42,17 @@ pub(super) fn scheduler(disks: &Disks) -> Advice {
 /// `lazytime` holds for all programs on a file system, and a crash can set their files' times back. So an operator decides.
 pub(super) fn file_times(disks: &Disks) -> Advice {
     const CHECK: &str = "file times";
-    let Some(LogMount { mount, journals_times }) = &disks.log_mount else {
+    let Some(LogMount { mount, journals_times, gains_by_lazytime }) = &disks.log_mount else {
         return Advice::not_measured(CHECK, "the machine does not show whether the log's file system has a journal");
     };
 
     let place = format!("{} at {}", mount.kind, mount.at);
     if !journals_times {
         return Advice::good(CHECK, format!("{place}: no write waits for a journal"));
+    }
+    if !gains_by_lazytime {
+        let now = "a kernel thread makes the writes that need the journal; lazytime does not spare that on this kernel";
+        return Advice::good(CHECK, format!("{place}: {now}"));
     }
 
     let why =

@@ -49,6 +49,7 @@ impl MadeUp {
             ),
             ("/proc/interrupts", "     CPU0\n 50:  1 eth0-0\n 51:  1 eth0-1\n 60: 1 ahci\n 70: 1 nvme0q0\nNMI: 0\n"),
             ("/proc/swaps", "Filename\tType\tSize\n/dev/sdz2  partition 100\n"),
+            ("/proc/sys/kernel/osrelease", "7.3.0"),
             ("/proc/sys/vm/swappiness", "60"),
             ("/proc/meminfo", "MemTotal: 9 kB\nHugePages_Free:   0\nHugepagesize: 2048 kB\n"),
             ("/proc/stat", "cpu  10 0 10 980 0 0 0 0 0 0\n"),

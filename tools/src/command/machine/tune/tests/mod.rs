@@ -194,6 +194,25 @@ fn lazytime_is_advised_where_the_log_has_a_journal() {
 }
 
 #[test]
+fn lazytime_is_neither_advised_nor_trusted_on_a_kernel_where_it_spares_nothing() {
+    let machine = MadeUp::server();
+    machine.file("/sys/dev/block/259:1/uevent", "MAJOR=259\nDEVNAME=nvme0n1p1\n");
+    machine.file("/sys/fs/ext4/nvme0n1p1/journal_task", "412\n");
+
+    for (release, mount) in [
+        ("6.12.124", "ext4 /dev/x rw"),
+        ("6.12.124", "ext4 /dev/x rw,lazytime"),
+        ("6.12.124", "xfs /dev/x rw"),
+        ("6.1.0", "xfs /dev/x rw,lazytime"),
+    ] {
+        machine.file("/proc/sys/kernel/osrelease", release);
+        machine.file("/proc/self/mountinfo", format!("1 0 259:1 / / rw - {mount}\n"));
+        let (verdict, said) = now("file times", &machine, &node(&["/data"], &[]));
+        assert!(verdict == SettingVerdict::Good && said.contains("does not spare"), "{release} {mount}: {said}");
+    }
+}
+
+#[test]
 fn caches_are_named_and_a_host_is_not_trusted() {
     let machine = MadeUp::server();
     let (ssd, sata) = (node(&["/data"], &[]), node(&["/log"], &[]));

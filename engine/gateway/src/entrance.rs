@@ -57,7 +57,7 @@ impl Guards {
             self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &mut request, route, source.scheme));
         let leftovers = Leftovers::of(&mut request, settings);
         let refusal = callers::refusal(&request, &source.identity, &self.state)
-            .or_else(|| origin::refusal(&request, source.is_loopback, settings).map(IntoResponse::into_response));
+            .or_else(|| origin::refusal(&request, source, settings).map(IntoResponse::into_response));
         let answer = match refusal {
             Some(refusal) => Err(Box::new(refusal)),
             None => Ok(Box::pin(handle(request))),

@@ -24,6 +24,8 @@ pub struct Settings {
     pub endpoints: Vec<SocketAddr>,
     /// The expected cluster id.
     pub cluster: Option<[u8; 16]>,
+    /// The node's own address in `peers`, whose host is a name by which a browser may ask.
+    pub peer_address: String,
     /// HTTP and, unless `grpc_address` is given, gRPC listen here (`host:port`); empty: not at all.
     pub http_address: String,
     /// gRPC listens here alone; empty: at `http_address`.
@@ -73,6 +75,7 @@ impl Default for Settings {
             node: 0,
             endpoints: Vec::new(),
             cluster: None,
+            peer_address: String::new(),
             http_address: String::new(),
             grpc_address: String::new(),
             metrics_address: String::new(),

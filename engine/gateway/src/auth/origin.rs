@@ -3,7 +3,12 @@
 //! | attack | how it is detected |
 //! |---|---|
 //! | a page of another site posts a form or JSON | `Origin` differs from the requested address |
-//! | a site points its name at 127.0.0.1 to become same-origin (DNS rebinding) | a foreign `Host` on a loopback connection |
+//! | a site points its name at the node's address to become same-origin (DNS rebinding) | a foreign `Host` |
+//!
+//! A node cannot know all its names: programs reach it through aliases and load balancers. So a foreign `Host` is refused
+//! only where it must be a page: from a browser without TLS, and on loopback, where no such names lead. The address at
+//! which a connection arrives does not say more, because a port that Docker publishes on 127.0.0.1 arrives at the
+//! container's own.
 //!
 //! Invariant: non-browser clients that use an address or a name of this machine are unaffected.
 //! This is not authentication; see `tools/docs/security.md`.
@@ -11,14 +16,16 @@
 use std::net::IpAddr;
 
 use axum::extract::Request;
-use axum::http::header::{HOST, ORIGIN};
+use axum::http::HeaderMap;
+use axum::http::header::{ACCEPT_LANGUAGE, HOST, ORIGIN, USER_AGENT};
 use axum::http::uri::Authority;
 
+use super::callers::RequestSource;
 use crate::errors::{Code, Failure};
 use crate::settings::Settings;
 
 /// Refuses requests made by a web page of another site.
-pub(crate) fn refusal(request: &Request, is_loopback: bool, settings: &Settings) -> Option<Failure> {
+pub(crate) fn refusal(request: &Request, source: &RequestSource, settings: &Settings) -> Option<Failure> {
     let asked = request.headers().get(HOST).map(|host| host.to_str().unwrap_or("?"));
     let asked = asked.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default();
     let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, host)| host.eq_ignore_ascii_case(asked));
@@ -30,21 +37,43 @@ pub(crate) fn refusal(request: &Request, is_loopback: bool, settings: &Settings)
         );
         return Some(Failure::new(Code::Forbidden, message));
     }
-    let is_foreign = is_loopback && !is_of_this_machine(asked, settings);
+
+    // With TLS the browser has checked the name itself, against the node's certificate.
+    let may_be_page = source.is_loopback || (source.scheme == "http" && is_from_browser(request.headers()));
+    let is_foreign = may_be_page && !is_of_this_machine(asked, settings);
     is_foreign.then(|| {
         let message = format!(
-            "{asked} is not a name of this machine: use localhost, an IP address, or the host of http_address; \
+            "{asked} is not a name of this machine: use localhost, an IP address, or the node's host in peers or http_address; \
              a proxy in front has to send one of these as Host"
         );
         Failure::new(Code::Forbidden, message)
     })
 }
 
+/// Whether a browser has sent the request. No single header tells: a `GET` to the page's own site has no `Origin`, and
+/// without TLS no `Sec-Fetch-*` either.
+fn is_from_browser(headers: &HeaderMap) -> bool {
+    // Every browser names Gecko, unlike programs that only begin with "Mozilla". But a page can replace this header.
+    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
+    let names_browser = agent.is_some_and(|agent| agent.contains("Gecko"));
+
+    // A page cannot remove `Accept-Language`. The `fetch` of Node.js sends it too, but with `Sec-Fetch-Mode`, which a page
+    // cannot add and a browser never sends without `Sec-Fetch-Site`.
+    let has_language = headers.contains_key(ACCEPT_LANGUAGE) && !headers.contains_key("sec-fetch-mode");
+
+    names_browser || has_language || headers.contains_key(ORIGIN) || headers.contains_key("sec-fetch-site")
+}
+
 /// Whether a `Host` can only refer to this machine. Names without a dot qualify, since no internet site has one.
 fn is_of_this_machine(asked: &str, settings: &Settings) -> bool {
     let host = host_of(asked);
-    let addresses =
-        [&settings.http_address, &settings.grpc_address, &settings.metrics_address, &settings.pprof_address];
+    let addresses = [
+        &settings.peer_address,
+        &settings.http_address,
+        &settings.grpc_address,
+        &settings.metrics_address,
+        &settings.pprof_address,
+    ];
     !host.contains('.')
         || host.parse::<IpAddr>().is_ok()
         || host.to_ascii_lowercase().ends_with(".localhost")
@@ -73,7 +102,46 @@ mod tests {
         }
         let request = request.body(Body::empty()).unwrap();
         let settings = Settings { http_address: String::from("kv.example.com:8080"), ..Settings::default() };
-        refusal(&request, at_loopback, &settings).is_some()
+        refusal(&request, &source(at_loopback, "http"), &settings).is_some()
+    }
+
+    fn source(is_loopback: bool, scheme: &'static str) -> RequestSource {
+        RequestSource { is_loopback, scheme, ..RequestSource::default() }
+    }
+
+    #[test]
+    fn on_a_network_only_a_browser_without_tls_needs_a_known_name() {
+        let settings = Settings { peer_address: String::from("db1.example:7100"), ..Settings::default() };
+        let is_refused = |host: &str, headers: &[(&str, &str)], scheme| {
+            let mut request = axum::http::Request::builder().uri("/kv").header(HOST, host);
+            for (name, value) in headers {
+                request = request.header(*name, *value);
+            }
+            refusal(&request.body(Body::empty()).unwrap(), &source(false, scheme), &settings).is_some()
+        };
+
+        let browsers: [&[_]; 4] = [
+            &[("user-agent", "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0")],
+            &[("user-agent", "node"), ("accept-language", "*")],
+            &[("sec-fetch-site", "same-origin"), ("sec-fetch-mode", "cors")],
+            &[("origin", "http://site.example")],
+        ];
+        for headers in browsers {
+            assert!(is_refused("site.example", headers, "http"), "{headers:?}");
+            assert!(!is_refused("site.example", headers, "https"), "{headers:?}");
+        }
+        for own in ["db1.example:8080", "10.0.0.1:8080", "localhost:8081"] {
+            assert!(!is_refused(own, browsers[0], "http"), "{own}");
+        }
+
+        let programs: [&[_]; 3] = [
+            &[("user-agent", "curl/8.5.0"), ("accept", "*/*")],
+            &[("user-agent", "node"), ("accept-language", "*"), ("sec-fetch-mode", "cors")],
+            &[("user-agent", "Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.1")],
+        ];
+        for headers in programs {
+            assert!(!is_refused("alias.example", headers, "http"), "{headers:?}");
+        }
     }
 
     #[test]
@@ -106,6 +174,6 @@ mod tests {
     #[test]
     fn a_request_of_http2_names_its_host_in_its_address() {
         let request = axum::http::Request::builder().uri("http://evil.example/kv/k").body(Body::empty()).unwrap();
-        assert!(refusal(&request, true, &Settings::default()).is_some());
+        assert!(refusal(&request, &source(true, "http"), &Settings::default()).is_some());
     }
 }

@@ -135,6 +135,7 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
         node: config.id,
         endpoints: endpoints(config)?,
         cluster: Some(config.cluster_id.0),
+        peer_address: config.peers.0[&config.id].of_shard(0),
         http_address: text(&config.http_address),
         grpc_address: text(&config.grpc_address),
         metrics_address: text(&config.metrics_address),

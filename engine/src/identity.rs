@@ -4,6 +4,7 @@
 //! - A node starts only if the directory's node id, cluster and shared settings match its configuration.
 //! - An empty directory is never used without `--init`. A lost disk looks the same, and a node that forgot its vote and
 //!   its log must not come back under its id.
+//! - A node serves a network without TLS only if its configuration says so, or if its last start did too (`network.rs`).
 //! - The identity file is durable before the log is written.
 //! - A node is *being made* until its logs are durable. Any start during that time resumes the creation.
 //!
@@ -21,7 +22,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub use self::error::IdentityError;
-use crate::config::{Switch, ValidNodeConfig, digest_of};
+use crate::config::{ValidNodeConfig, digest_of};
 use crate::data_dir::Layout;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::layout::{self, IDENTITY as FILE, LOCK, RECOVERED, RESTORING};
@@ -36,7 +37,7 @@ const OWN_FILES: [&str; 8] =
 /// The version of everything in the directory. A release refuses a directory with a higher one.
 ///
 /// Raise it with the first change that the newest release would misread, in any file or entry. A start writes the new
-/// number before it changes any data ([`raise_format`]), so going back never depends on what an operator cleans up.
+/// number before it changes any data ([`record_start`]), so going back never depends on what an operator cleans up.
 const FORMAT: u32 = 3;
 /// The format of the first release. Every later one can be opened.
 const FIRST_FORMAT: u32 = 2;
@@ -58,6 +59,9 @@ struct IdentityFile {
     /// The node is a founder that the others have not admitted yet, so it has never voted. Omitted when false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     newcomer: bool,
+    /// The node's last start served a network without TLS. Omitted when false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    open: bool,
     /// See [`ValidNodeConfig::shared_values`].
     shared: BTreeMap<String, String>,
     /// Digest of the fields above. It distinguishes a damaged file from a mismatch.
@@ -73,7 +77,8 @@ impl IdentityFile {
 
     fn with(node: u64, shared: BTreeMap<String, String>, joined: bool, instance: u64) -> Self {
         let (format, digest) = (FORMAT, String::new());
-        Self { format, node, instance, joined, being_made: false, newcomer: false, shared, digest }.signed()
+        Self { format, node, instance, joined, being_made: false, newcomer: false, open: false, shared, digest }
+            .signed()
     }
 
     fn signed(mut self) -> Self {
@@ -98,7 +103,7 @@ impl IdentityFile {
             ("instance", self.instance.to_string()),
             ("joined", self.joined.to_string()),
         ];
-        let flags = [("being_made", self.being_made), ("newcomer", self.newcomer)];
+        let flags = [("being_made", self.being_made), ("newcomer", self.newcomer), ("open", self.open)];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (key, "true"));
         let head = head.iter().map(|(key, value)| (*key, value.as_str())).chain(flags);
         let shared = self.shared.iter().map(|(key, value)| (key.as_str(), value.as_str()));
@@ -173,6 +178,7 @@ impl NodeIdentity {
         let data_directory = config.data_dir.as_path();
         may_start(data_directory)?;
         let stored = check(data_directory, expected)?;
+        network::check(config, Some(&stored))?;
         if let Some(wal_directory) = config.wal_dir.as_deref() {
             let log = check(wal_directory, expected)?;
             if log.instance != stored.instance {
@@ -204,11 +210,7 @@ impl NodeIdentity {
         if let Some(node) = config.peers.0.keys().copied().find(|node| *node > NODE_ID_MAX) {
             return Err(IdentityError::IdTooHigh { node });
         }
-        if config.open_network == Switch::Off
-            && let Some(address) = config.open_address()
-        {
-            return Err(IdentityError::OpenNetwork { address });
-        }
+        network::check(config, None)?;
         let data_directory = config.data_dir.as_path();
         check_empty(data_directory, None)?;
         if let Some(wal_directory) = config.wal_dir.as_deref() {
@@ -234,7 +236,8 @@ impl NodeIdentity {
             .map_err(io_error("write the identities of the other nodes in", data_directory))?;
         protocol::write(data_directory, protocol::of_new_node(stored.joined))
             .map_err(io_error("write the oldest protocol in", data_directory))?;
-        let stored = IdentityFile { being_made: true, newcomer: !stored.joined, ..stored }.signed();
+        let open = config.open_address().is_some();
+        let stored = IdentityFile { being_made: true, newcomer: !stored.joined, open, ..stored }.signed();
         write(data_directory, &stored)?;
         Ok(Self { stored, _lock: lock })
     }
@@ -318,9 +321,11 @@ pub fn finish_introduction(data_directory: &Path) -> Result<(), IdentityError> {
     change(data_directory, |stored| IdentityFile { newcomer: false, ..stored })
 }
 
-/// Makes older releases refuse the directories of a node, if this one may write what they would misread. The caller holds
-/// the lock, and has changed no data yet.
-pub(crate) fn raise_format(config: &ValidNodeConfig) -> Result<(), IdentityError> {
+/// Records a start: whether the node is open to a network, and the format of this release, so that older ones refuse the
+/// directories if this one may write what they would misread. The caller holds the lock, and has changed no data yet.
+pub(crate) fn record_start(config: &ValidNodeConfig) -> Result<(), IdentityError> {
+    // This comes first, because the old format is what lets an open node of an older release start.
+    network::record(config)?;
     raise_format_to(config, FORMAT)
 }
 
@@ -507,6 +512,7 @@ fn write(directory: &Path, stored: &IdentityFile) -> Result<(), IdentityError> {
 mod error;
 pub mod instances;
 mod joining;
+mod network;
 pub(crate) mod promises;
 pub mod protocol;
 

@@ -252,7 +252,7 @@ pub fn run_as(
     let mut node = NodeContext::new(&config, &identity, tls, Arc::clone(&stop), observer)?;
 
     // A start that was refused above leaves the directory as it was. From here on, any end but a stop is a crash.
-    crate::identity::raise_format(&config)?;
+    crate::identity::record_start(&config)?;
     let crash_record = CrashRecord::begin(&config.data_dir);
     node.crashes = RecentCrashes::new(crash_record.crashes, clock::now_us());
     let node = Arc::new(node);

@@ -93,10 +93,10 @@ pub enum IdentityError {
         /// The id.
         node: u64,
     },
-    /// A new node would accept unauthenticated connections from the network.
+    /// The node would begin to accept unauthenticated connections from the network.
     #[error(
-        "a new node that listens on {address} needs tls = require, since whoever can connect to it could read and change all \
-         data: create certificates (ringraft tls node; tools/docs/security.md says how). If nobody else can connect to this \
+        "a node that listens on {address} needs tls = require, since whoever can connect to it could read and change all \
+         data: restore its TLS settings, or create certificates (ringraft tls node; tools/docs/security.md says how). If nobody else can connect to this \
          network, set open_network = on instead"
     )]
     OpenNetwork {

@@ -32,7 +32,7 @@ fn a_directory_is_refused_once_a_later_release_has_opened_it() {
             config.wal_dir = has_log_directory.then(|| log.clone());
         });
         drop(NodeIdentity::open(&config).unwrap());
-        raise_format(&config).unwrap();
+        record_start(&config).unwrap();
         drop(NodeIdentity::open(&config).expect("this release goes on opening it"));
 
         // What the start of a later release does.
@@ -148,7 +148,47 @@ fn a_new_node_is_open_to_a_network_only_if_it_is_configured_to() {
     let secured = "tls = \"require\"\ntls_certificate = \"a\"\ntls_key = \"b\"\ntls_authorities = \"c\"";
     assert_eq!(with(secured).open_address(), None);
     drop(NodeIdentity::open(&with("listen = \"127.0.0.1:7\"")).unwrap());
-    NodeIdentity::open(&with("")).unwrap(); // it exists, so it starts, with a warning
+    assert!(matches!(NodeIdentity::open(&with("")), Err(IdentityError::OpenNetwork { .. })), "it exists, and is local");
+}
+
+const LOOPBACK: &str = "listen = \"127.0.0.1:7\"";
+const SECURED: &str = "tls = \"require\"\ntls_certificate = \"a\"\ntls_key = \"b\"\ntls_authorities = \"c\"";
+const OPEN: &str = "open_network = \"on\"";
+
+/// Does to the directory what a start does, and says whether the node would run. Without settings, it is on a network.
+fn starts(directory: &Path, settings: &str) -> bool {
+    let config = config(directory, |config| {
+        config.init = true;
+        config.assign_file(Path::new("test"), "open_network = \"off\"").unwrap();
+        config.assign_file(Path::new("test"), settings).unwrap();
+    });
+    match NodeIdentity::open(&config) {
+        Ok(_locked) => record_start(&config).is_ok(),
+        Err(IdentityError::OpenNetwork { .. }) => false,
+        Err(error) => panic!("{error}"),
+    }
+}
+
+#[test]
+fn only_a_node_that_was_open_at_its_last_start_needs_no_leave_to_be_open() {
+    for closed in [LOOPBACK, SECURED] {
+        let directory = tempfile::tempdir().unwrap();
+        for (settings, runs) in [(closed, true), ("", false), (OPEN, true), ("", true), (closed, true), ("", false)] {
+            assert_eq!(starts(directory.path(), settings), runs, "{settings:?} beside {closed:?}");
+        }
+    }
+}
+
+#[test]
+fn a_node_of_an_older_release_stays_as_open_as_its_upgrade_finds_it() {
+    for (at_upgrade, stays_open) in [("", true), (LOOPBACK, false), (SECURED, false)] {
+        let directory = tempfile::tempdir().unwrap();
+        assert!(starts(directory.path(), LOOPBACK));
+        change(directory.path(), |stored| IdentityFile { format: FIRST_FORMAT, ..stored }).unwrap();
+
+        assert!(starts(directory.path(), at_upgrade));
+        assert_eq!(starts(directory.path(), ""), stays_open, "{at_upgrade:?}");
+    }
 }
 
 #[test]

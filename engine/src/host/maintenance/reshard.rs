@@ -48,7 +48,7 @@ pub fn change_shards(config: &ValidNodeConfig, report: impl Fn(&str)) -> Result<
     if layout.obstacle(&OnDisk) != Some(RESHARDING) {
         NodeIdentity::check(config)?;
     }
-    identity::raise_format(config)?;
+    identity::record_start(config)?;
     let has_copies = topology.as_ref().is_some_and(|known| known.nodes().len() > 1 && known.replication_factor() > 1);
     let failed = |error| IdentityError::Io { action: "change the shards of", path: layout.wal.clone(), error };
     let _alive = Service::keep_alive();

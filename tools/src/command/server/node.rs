@@ -15,6 +15,7 @@ use ringraft_engine::data_dir::layout;
 use ringraft_engine::exit;
 use ringraft_engine::host::reload::Reload;
 use ringraft_engine::host::{self, HostError, Observer, change_shards, standard_error};
+use ringraft_engine::identity::NodeIdentity;
 use ringraft_net::tls::Tls;
 use rustix::process::{Resource, Signal, getpid, kill_process};
 use tracing_subscriber::filter::LevelFilter;
@@ -194,6 +195,13 @@ pub(crate) fn serve(
             return exit_code(exit::USAGE);
         }
     }
+
+    // The gateway listens before the host opens the data directory, and it can serve the data of the other nodes.
+    if let Err(error) = NodeIdentity::check_network(&node.config) {
+        eprintln!("ringraft: {error}");
+        return exit_code(error.exit_code());
+    }
+
     own_addresses::wait(&node.config);
     let services = match services::serve(&node.config, &tls, &mut observer) {
         Ok(services) => services,

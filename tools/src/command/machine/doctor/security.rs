@@ -6,6 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use ringraft_engine::config::{Switch, ValidNodeConfig};
 use ringraft_engine::data_dir::layout;
 use ringraft_engine::host::reload::renewal;
+use ringraft_engine::identity::NodeIdentity;
 use ringraft_net::tls::Mode;
 use ringraft_tools::protection::{ENDS_SOON, date};
 
@@ -23,9 +24,11 @@ fn connections(config: &ValidNodeConfig) -> Finding {
     const CHECK: &str = "connections";
     if let Some(address) = config.open_address() {
         let text = format!("everybody who can connect to {address} can read and change all data");
-        let is_refused = config.open_network == Switch::Off && !config.data_dir.join(layout::IDENTITY).exists();
+        let is_new = !config.data_dir.join(layout::IDENTITY).exists();
+        let is_refused =
+            if is_new { config.open_network == Switch::Off } else { NodeIdentity::check_network(config).is_err() };
         let (level, text) = match is_refused {
-            true => (Level::Bad, text + ", so that a new node does not start"),
+            true => (Level::Bad, text + ", so that the node does not start"),
             false => (Level::Warn, text),
         };
         let remedy = "create certificates and set tls = require (tools/docs/security.md); if nobody else can connect, set \

@@ -36,7 +36,7 @@ pub struct NodeProtection {
 pub struct Recommendation {
     /// The instruction, with the command or setting.
     pub text: String,
-    /// Whether the step is urgent: a migration is half done, or a certificate expires soon.
+    /// Whether the step is urgent: a migration is half done, permissions are off in a secured cluster, or a certificate expires soon.
     pub is_pressing: bool,
 }
 
@@ -98,10 +98,10 @@ pub fn next_step(nodes: &[NodeProtection], all_answered: bool, now: Duration) ->
     }
     (!nodes.iter().all(|node| node.access_enforced)).then(|| Recommendation {
         text: String::from(
-            "every user may do everything: create users with permissions of their own, and run `ringraft access on` \
-             (tools/docs/security.md)",
+            "permissions are off, so whoever has a certificate of this cluster may do everything, also Prometheus and users \
+             with a role. Create a user for each certificate, and run `ringraft access on` (tools/docs/security.md)",
         ),
-        is_pressing: false,
+        is_pressing: true,
     })
 }
 
@@ -160,7 +160,7 @@ mod tests {
         }
         let secured = [node(1, "require", 0), node(2, "require", 0)];
         let (text, is_pressing) = step(&secured);
-        assert!(text.contains("ringraft access on") && !is_pressing, "{text}");
+        assert!(text.contains("ringraft access on") && is_pressing, "{text}");
         assert!(next_step(&secured, false, NOW).is_some_and(|step| step.text.contains("did not answer")));
         let restricted = secured.map(|node| NodeProtection { access_enforced: true, ..node });
         assert_eq!(next_step(&restricted, true, NOW), None);

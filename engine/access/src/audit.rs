@@ -16,7 +16,7 @@ use ringraft_net::wire::{AdminCommand, AdminRequest};
 use serde::Serialize;
 
 use crate::caller::Caller;
-use crate::document::Document;
+use crate::document::{Document, User};
 use crate::time::rfc3339;
 
 /// Number of hash digits shown to identify a token.
@@ -128,13 +128,30 @@ pub fn changes(before: &Document, after: &Document) -> String {
         changes.push(format!("switch access {switched}"));
     }
     compare("role", &before.roles, &after.roles, &mut changes);
-    compare("user", &before.users, &after.users, &mut changes);
+    compare_users(&before.users, &after.users, &mut changes);
     let more = changes.len().saturating_sub(CHANGES_MAX);
     changes.truncate(CHANGES_MAX);
     if more > 0 {
         changes.push(format!("{more} more changes"));
     }
     if changes.is_empty() { String::from("change the users") } else { changes.join("; ") }
+}
+
+/// Like `compare`, but the record of a removed user stays in the document until it is forgotten.
+fn compare_users(before: &BTreeMap<String, User>, after: &BTreeMap<String, User>, changes: &mut Vec<String>) {
+    let mut before = before.clone();
+    let mut after = after.clone();
+
+    for (name, _) in after.extract_if(.., |_, user| user.is_removed()) {
+        if !before.remove(&name).is_some_and(|user| user.is_removed()) {
+            changes.push(format!("remove user {name}"));
+        }
+    }
+    for (name, _) in before.extract_if(.., |name, user| user.is_removed() && !after.contains_key(name)) {
+        changes.push(format!("forget the removed user {name}"));
+    }
+
+    compare("user", &before, &after, changes);
 }
 
 fn compare<T: PartialEq + Serialize>(
@@ -186,7 +203,6 @@ mod tests {
     use std::time::{Duration, UNIX_EPOCH};
 
     use super::*;
-    use crate::document::User;
 
     #[test]
     fn a_line_says_who_what_and_why_not() {
@@ -215,6 +231,10 @@ mod tests {
         let logged = r#"switch access on; remove user eve; set user bob to {"roles":["shop"]}"#;
         assert_eq!(changes(&before, &after), logged);
         assert_eq!(changes(&after, &after), "change the users");
+        let removed = Document { users: [(String::from("eve"), User::default())].into(), ..Document::default() };
+        assert_eq!(changes(&before, &removed), "remove user eve");
+        assert_eq!(changes(&removed, &removed), "change the users");
+        assert_eq!(changes(&removed, &Document::default()), "forget the removed user eve");
         let many = (0..50).map(|user| (user.to_string(), User::default())).collect();
         assert!(changes(&before, &Document { users: many, ..Document::default() }).ends_with("; 31 more changes"));
     }

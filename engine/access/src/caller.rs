@@ -57,7 +57,7 @@ impl Permissions {
 pub struct Caller(Option<Arc<Permissions>>);
 
 impl Caller {
-    /// An unrestricted caller: a node, or anyone while permissions are not enforced.
+    /// An unrestricted caller: a node, or a client without a token while permissions are not enforced.
     pub const UNBOUND: Self = Self(None);
 
     /// A caller without any permissions.
@@ -142,7 +142,7 @@ impl Caller {
         Self::user(Arc::new(Permissions { user: user.to_owned(), limits, ..Permissions::default() }))
     }
 
-    /// The user's name; `None` for a node, or if permissions are not enforced.
+    /// The user's name; `None` for an unrestricted caller.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.0.as_ref().map(|permissions| permissions.user.as_str())

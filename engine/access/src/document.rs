@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 
 /// The role that exists in every cluster and allows everything.
 pub const ADMIN: &str = "admin";
+/// The role that a new cluster has for its monitoring. It allows to see the status and the metrics.
+pub const MONITOR: &str = "monitor";
 
 /// The document format that this release writes, and the only one it reads.
 const FORMAT: u32 = 1;
@@ -138,7 +140,7 @@ pub struct KnownToken {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct User {
-    /// The user has the permissions of all these roles.
+    /// The user has the permissions of all these roles. A user without any was removed; see [`User::is_removed`].
     pub roles: BTreeSet<String>,
     /// DNS names of the user's certificates, in addition to those that `ringraft tls user` creates.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -149,6 +151,20 @@ pub struct User {
     /// See [`UserLimits`].
     #[serde(default, skip_serializing_if = "UserLimits::are_none")]
     pub limits: UserLimits,
+}
+
+impl User {
+    /// Whether the user was removed. Its record stays without roles, because its certificates are still valid: while
+    /// permissions are off, only the record tells them from those that may do everything.
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        self.roles.is_empty()
+    }
+
+    /// Takes everything from the user but the names of its certificates.
+    pub fn remove(&mut self) {
+        *self = Self { certificates: std::mem::take(&mut self.certificates), ..Self::default() };
+    }
 }
 
 /// A role.
@@ -171,7 +187,8 @@ pub struct Document {
     pub format: u32,
     /// Grows by one with each change.
     pub epoch: u64,
-    /// Whether roles are enforced. If not, any client that can connect may do everything.
+    /// Whether roles bind everybody. If not, they bind only tokens, and any certificate but that of a removed user may
+    /// do everything.
     pub enforced: bool,
     /// By name.
     pub users: BTreeMap<String, User>,
@@ -225,6 +242,27 @@ fn check_name(what: &str, name: &str) -> Result<(), DocumentError> {
 }
 
 impl Document {
+    /// The first document of a cluster whose permissions are on from its start. `roles` has the role of each user, which
+    /// is [`ADMIN`] or [`MONITOR`].
+    #[must_use]
+    pub fn first(roles: &BTreeMap<String, String>) -> Self {
+        let mut document = Self { epoch: 1, enforced: true, ..Self::default() };
+        for (name, role) in roles {
+            document.users.insert(name.clone(), User { roles: [role.clone()].into(), ..User::default() });
+        }
+
+        if roles.values().any(|role| role == MONITOR) {
+            let monitor = AccessRole { cluster: [ClusterRight::Status].into(), ..AccessRole::default() };
+            document.roles.insert(String::from(MONITOR), monitor);
+        }
+        document
+    }
+
+    /// The user of this name, unless it was removed.
+    pub fn user_mut(&mut self, name: &str) -> Option<&mut User> {
+        self.users.get_mut(name).filter(|user| !user.is_removed())
+    }
+
     /// Parses and validates a document.
     ///
     /// # Errors
@@ -258,7 +296,13 @@ impl Document {
     /// # Errors
     /// The first violation.
     pub fn check(&self) -> Result<(), DocumentError> {
-        check_count("users", self.users.len(), USERS_MAX)?;
+        if self.users.len() > USERS_MAX {
+            return content(format!(
+                "{} users: at most {USERS_MAX} are allowed, the removed ones included. `ringraft access user NAME --forget` \
+                 frees the place of a removed one",
+                self.users.len()
+            ));
+        }
         check_count("roles", self.roles.len(), ROLES_MAX)?;
         self.roles.iter().try_for_each(|(name, role)| check_role(name, role))?;
         let (mut certificates, mut hashes) = (BTreeSet::new(), BTreeSet::new());

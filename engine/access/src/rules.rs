@@ -21,8 +21,14 @@ pub struct Access {
 
 #[derive(Clone, Debug)]
 enum Rule {
-    /// Any client that can connect has all permissions. A client with a token needs one of these tokens.
-    Open { node: String, tokens: BTreeSet<String>, old: Option<Arc<Permissions>> },
+    /// Permissions are off, so a certificate may do everything, unless it has a name of `removed_users`. A token must be
+    /// one of `tokens`, and may do what its user's roles allow.
+    Open {
+        node: String,
+        tokens: BTreeMap<String, Arc<Permissions>>,
+        removed_users: BTreeSet<String>,
+        old: Option<Arc<Permissions>>,
+    },
     /// Only nodes may do anything.
     Closed { node: String, reason: &'static str },
     /// Users may do what their roles allow.
@@ -55,8 +61,43 @@ impl Default for Access {
         Self {
             text,
             epoch: 0,
-            rule: Rule::Open { node: String::new(), tokens: BTreeSet::new(), old: None },
+            rule: Rule::Open {
+                node: String::new(),
+                tokens: BTreeMap::new(),
+                removed_users: BTreeSet::new(),
+                old: None,
+            },
             removed: Vec::new(),
+        }
+    }
+}
+
+impl Rule {
+    /// The rule of a document. `node` is the name that the certificates of all nodes have.
+    fn of(document: &Document, node: String) -> Self {
+        let roles = roles(document);
+        let mut by_name = BTreeMap::new();
+        let mut removed_users = BTreeSet::new();
+        for (name, user) in &document.users {
+            let certificates = user.certificates.iter().cloned().chain([format!("user-{name}.{node}")]);
+            if user.is_removed() {
+                removed_users.extend(certificates);
+                continue;
+            }
+
+            let own_roles = user.roles.iter().filter_map(|role| roles.get(role.as_str())).cloned().collect();
+            let permissions =
+                Arc::new(Permissions { user: name.clone(), roles: own_roles, limits: user.limits, are_old: false });
+            by_name.extend(tokens(user).map(|token| (token, Arc::clone(&permissions))));
+            if document.enforced {
+                by_name.extend(certificates.map(|certificate| (certificate, Arc::clone(&permissions))));
+            }
+        }
+
+        if document.enforced {
+            Self::Enforced { node, by_name }
+        } else {
+            Self::Open { node, tokens: by_name, removed_users, old: None }
         }
     }
 }
@@ -75,23 +116,7 @@ impl Access {
     pub fn read(text: &[u8], cluster: [u8; 16]) -> Self {
         let node = tls::name(cluster, None);
         let (epoch, rule) = match Document::decode(text) {
-            Ok(document) if document.enforced => {
-                let roles = roles(&document);
-                let by_name = document.users.iter().flat_map(|(name, user)| {
-                    let own_roles = user.roles.iter().filter_map(|role| roles.get(role.as_str())).cloned().collect();
-                    let (user_name, limits) = (name.clone(), user.limits);
-                    let permissions =
-                        Arc::new(Permissions { user: user_name, roles: own_roles, limits, are_old: false });
-                    let own = format!("user-{name}.{node}");
-                    let names = user.certificates.iter().cloned().chain([own]).chain(tokens(user));
-                    names.map(move |name| (name, Arc::clone(&permissions)))
-                });
-                (document.epoch, Rule::Enforced { by_name: by_name.collect(), node })
-            }
-            Ok(document) => {
-                let tokens = document.users.values().flat_map(tokens).collect();
-                (document.epoch, Rule::Open { node, tokens, old: None })
-            }
+            Ok(document) => (document.epoch, Rule::of(&document, node)),
             Err(_) => {
                 let reason = "this node cannot read the users of the cluster: run the release of the other nodes on it";
                 (0, Rule::Closed { node, reason })
@@ -111,7 +136,7 @@ impl Access {
             let (user, roles) = (String::from("(not known yet)"), vec![allowed(&everything)]);
             *old = Some(Arc::new(Permissions { user, roles, are_old: true, ..Permissions::default() }));
         }
-        if let Rule::Enforced { by_name, .. } = &mut self.rule {
+        if let Rule::Enforced { by_name, .. } | Rule::Open { tokens: by_name, .. } = &mut self.rule {
             for permissions in by_name.values_mut() {
                 let Permissions { user, roles, limits, .. } = &**permissions;
                 let (user, roles, limits) = (user.clone(), roles.clone(), *limits);
@@ -139,7 +164,7 @@ impl Access {
         self.epoch
     }
 
-    /// Whether any caller is restricted.
+    /// Whether permissions are on, or may be: then no certificate but a node's is unrestricted.
     #[must_use]
     pub fn is_enforced(&self) -> bool {
         !matches!(self.rule, Rule::Open { .. })
@@ -165,21 +190,25 @@ impl Access {
             return Err(Refusal::Removed);
         }
         let is_token = names.iter().any(|name| tls::token_of_name(name).is_some());
+        let user_in = |by_name: &BTreeMap<String, Arc<Permissions>>| {
+            let permissions = names.iter().find_map(|name| by_name.get(name));
+            let nobody = if is_token { Refusal::NoToken } else { Refusal::NoUser };
+            permissions.map(|permissions| Caller::user(Arc::clone(permissions))).ok_or(nobody)
+        };
+
         match &self.rule {
-            Rule::Open { tokens, .. } if is_token && !names.iter().any(|name| tokens.contains(name)) => {
-                Err(Refusal::NoToken)
+            Rule::Open { node, .. } | Rule::Closed { node, .. } | Rule::Enforced { node, .. }
+                if names.contains(node) =>
+            {
+                Ok(Caller::UNBOUND)
             }
-            Rule::Open { node, old: Some(permissions), .. } if !names.contains(node) => {
-                Ok(Caller::user(Arc::clone(permissions)))
+            Rule::Open { tokens, .. } if is_token => user_in(tokens),
+            Rule::Open { removed_users, .. } if names.iter().any(|name| removed_users.contains(name)) => {
+                Err(Refusal::NoUser)
             }
-            Rule::Open { .. } => Ok(Caller::UNBOUND),
-            Rule::Closed { node, .. } | Rule::Enforced { node, .. } if names.contains(node) => Ok(Caller::UNBOUND),
+            Rule::Open { old, .. } => Ok(old.clone().map_or(Caller::UNBOUND, Caller::user)),
             Rule::Closed { reason, .. } => Err(Refusal::NotKnown(reason)),
-            Rule::Enforced { by_name, .. } => {
-                let permissions = names.iter().find_map(|name| by_name.get(name));
-                let nobody = if is_token { Refusal::NoToken } else { Refusal::NoUser };
-                permissions.map(|permissions| Caller::user(Arc::clone(permissions))).ok_or(nobody)
-            }
+            Rule::Enforced { by_name, .. } => user_in(by_name),
         }
     }
 }
@@ -229,7 +258,8 @@ mod tests {
             users: [
                 (String::from("ada"), user(&[ADMIN], &[])),
                 (String::from("shop"), user(&["reads", "writes"], &["shop.example.com"])),
-                (String::from("idle"), user(&[], &[])),
+                (String::from("idle"), user(&["reads"], &[])),
+                (String::from("gone"), user(&[], &["gone.example.com"])),
             ]
             .into(),
             roles: [
@@ -272,12 +302,28 @@ mod tests {
             document.users.get_mut("shop").unwrap().tokens.insert(String::from("laptop"), token);
             let access = Access::read(document.encode().as_bytes(), CLUSTER);
             assert!(access.may_know_tokens());
-            let user = enforced.then(|| String::from("shop"));
-            assert_eq!(caller(&access, &[&tls::name_of_token(&hash)]), Ok(user));
+            assert_eq!(caller(&access, &[&tls::name_of_token(&hash)]), Ok(Some(String::from("shop"))));
+            for access in [access.clone(), access.clone().of_old()] {
+                let shop = access.caller(&[tls::name_of_token(&hash)]).unwrap();
+                assert!(shop.check([OperationRef::Get { key: b"other" }]).is_err());
+                assert!(shop.check_cluster(ClusterRight::Access).is_err());
+            }
             assert_eq!(caller(&access, &[&tls::name_of_token(&other)]), Err(Refusal::NoToken));
         }
         assert_eq!(caller(&Access::default(), &[&tls::name_of_token(&hash)]), Err(Refusal::NoToken));
         assert!(Access::unknown(CLUSTER).may_know_tokens() && !Access::default().may_know_tokens());
+    }
+
+    #[test]
+    fn a_removed_user_is_refused_whether_permissions_count_or_not() {
+        let own = format!("user-gone.{}", tls::name(CLUSTER, None));
+        for enforced in [false, true] {
+            let access = Access::read(document(enforced).encode().as_bytes(), CLUSTER);
+            for access in [access.clone(), access.of_old()] {
+                assert_eq!(caller(&access, &[&own]), Err(Refusal::NoUser));
+                assert_eq!(caller(&access, &["any.example", "gone.example.com"]), Err(Refusal::NoUser));
+            }
+        }
     }
 
     #[test]

@@ -66,7 +66,9 @@ fn a_token_is_its_user_in_every_protocol() {
     let shop = own.path().join("shop.json");
     secured.allows("admin", &format!("access token shop --to {}", own.path().display()));
     let does = |arguments: &str| secured.says_to(&shop, arguments);
-    assert_eq!(does("put other 1").0, 0, "permissions are not enforced yet");
+    let (code, said) = does("put other 1");
+    assert!(code == 1 && said.contains("user shop may not write"), "also while permissions are off: {said}");
+    assert_eq!(curl(&secured, 1, &format!("authorization: Bearer {}", secret(&shop)), "PUT", "/kv/other"), "403");
     secured.allows("admin", "access on");
     assert_eq!(does("put shop/1 one").0, 0);
     assert_eq!(does("get shop/1"), (0, String::from("one")));

@@ -233,9 +233,33 @@ fn permissions_that_are_taken_are_gone_at_once_and_a_node_helps_out() {
     assert!(shown.contains("eve") && shown.contains("on: users may do only what their roles allow"), "{shown}");
     let (code, said) = secured.says_to(&node, "access off");
     assert_eq!(code, 0, "{said}");
-    secured.allows("shop", "get shop/1");
+    secured.allows("admin", "get shop/1"); // a certificate without a user
+    secured.denies("shop", "get shop/1", "only users of this cluster may connect");
 
     check_audit_log(&secured);
+}
+
+#[test]
+fn with_permissions_off_a_removed_user_is_refused_and_the_status_says_who_is_not() {
+    let secured = Secured::start_as(shape(1), place());
+    secured.certificate("ada");
+    assert!(secured.allows("admin", "status").contains("whoever has a certificate of this cluster may do everything"));
+
+    secured.allows("admin", "access user ada --role admin --certificate ada.example");
+    secured.denies("admin", "access user ada --forget", "is not removed");
+    secured.allows("admin", "access user ada --remove");
+    secured.denies("ada", "put key 1", "only users of this cluster may connect");
+    assert_eq!(secured.curl("ada", "PUT", "/kv/key"), "403");
+
+    // What remains of the user is no user, and does not hold on to the name of its certificate.
+    let shown: serde_json::Value = serde_json::from_str(&secured.allows("admin", "access show --json")).expect("JSON");
+    assert!(shown["users"].get("ada").is_none() && shown["removed"][0] == "ada", "{shown}");
+    let token = secured.certificates.join("token").display().to_string();
+    secured.denies("admin", &format!("access token ada --to {token}"), "there is no user ada");
+    secured.allows("admin", "access user bob --role admin --certificate ada.example");
+
+    secured.allows("admin", "access user ada --forget");
+    secured.allows("ada", "put key 1");
 }
 
 /// The audit log records all these events, and only its owner can read it.

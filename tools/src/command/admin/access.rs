@@ -26,10 +26,8 @@ use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
 Examples:
-  ringraft access user admin --role admin --dir ./cluster        the user that --dir connects as
   ringraft access role shop --read prices/ --read shop/ --write shop/ --dir ./cluster
   ringraft access user shop --role shop --dir ./cluster
-  ringraft access on --dir ./cluster
   ringraft access show --dir ./cluster
 
 A user is known by his certificate, which `ringraft tls user --dir ./tls shop` makes, or by a token, which `ringraft access token` \
@@ -53,7 +51,8 @@ Examples:
   ringraft access user ada --role admin --dir ./cluster
   ringraft access user shop --role shop --operations-per-second 1000 --dir ./cluster
   ringraft access user shop --role shop --certificate shop.example.com --dir ./cluster
-  ringraft access user shop --remove --dir ./cluster";
+  ringraft access user shop --remove --dir ./cluster
+  ringraft access user shop --forget --dir ./cluster                    once its certificates have ended";
 
 const ON_EXAMPLES: &str = "\
 Examples:
@@ -66,6 +65,10 @@ const OFF_EXAMPLES: &str = "\
 Examples:
   ringraft access off --dir ./cluster
   ringraft access off --endpoints 10.0.0.1:7100 --credentials /etc/ringraft/node.toml";
+
+/// The arguments of `access user` that describe a user who stays.
+const OF_A_PRESENT_USER: [&str; 5] =
+    ["role", "certificate", "operations_per_second", "bytes_per_second", "connections"];
 
 /// The interval for polling whether a change is in force.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -151,7 +154,7 @@ pub(crate) struct SetUser {
     /// Name of the user, as in `ringraft tls user`.
     name: String,
     /// A role of the user. Can be repeated.
-    #[arg(long, value_delimiter = ',', required_unless_present = "remove")]
+    #[arg(long, value_delimiter = ',', required_unless_present_any = ["remove", "forget"])]
     role: Vec<String>,
     /// DNS name in a certificate of the user that another tool has made. Can be repeated.
     #[arg(long, value_name = "NAME")]
@@ -165,9 +168,13 @@ pub(crate) struct SetUser {
     /// Limit on the connections of the user to each shard.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     connections: Option<u32>,
-    /// Remove the user, and close the connections of this user.
-    #[arg(long, conflicts_with_all = ["role", "certificate", "operations_per_second", "bytes_per_second", "connections"])]
+    /// Remove the user, and close the connections of this user. Its certificates are refused, also while permissions
+    /// are off.
+    #[arg(long, conflicts_with_all = OF_A_PRESENT_USER)]
     remove: bool,
+    /// Drop the record of a removed user. While permissions are off, its certificates may then do everything again.
+    #[arg(long, conflicts_with = "remove", conflicts_with_all = OF_A_PRESENT_USER)]
+    forget: bool,
     #[command(flatten)]
     target: ClusterArgs,
 }
@@ -180,7 +187,8 @@ pub(crate) struct On {
     target: ClusterArgs,
 }
 
-/// From now on, everybody with a certificate of the cluster may do everything. Users and roles are kept.
+/// From now on, everybody with a certificate of the cluster may do everything. Tokens keep their roles, and removed
+/// users stay refused.
 #[derive(Debug, Args)]
 #[command(after_help = OFF_EXAMPLES)]
 pub(crate) struct Off {
@@ -265,21 +273,54 @@ impl SetUser {
     fn run(&self) -> Result<CommandOutcome> {
         change(&self.target, |document, is_first| {
             if self.remove {
-                let was_there = document.users.remove(&self.name).is_some();
-                ensure!(was_there || !is_first, "there is no user {}", self.name);
-                return Ok(());
+                self.remove_from(document, is_first)
+            } else if self.forget {
+                self.forget_in(document, is_first)
+            } else {
+                self.set_in(document);
+                Ok(())
             }
-            let certificates = self.certificate.iter().map(|name| name.to_ascii_lowercase()).collect();
-            let limits = UserLimits {
-                operations: self.operations_per_second,
-                bytes: self.bytes_per_second,
-                connections: self.connections,
-            };
-            let user = document.users.entry(self.name.clone()).or_default();
-            let tokens = std::mem::take(&mut user.tokens);
-            *user = User { roles: self.role.iter().cloned().collect(), certificates, tokens, limits };
-            Ok(())
         })
+    }
+
+    fn remove_from(&self, document: &mut Document, is_first: bool) -> Result<()> {
+        let name = &self.name;
+
+        // An unknown name is more often a typing mistake than a certificate that never had a user.
+        let is_admitted = !document.enforced && !document.users.contains_key(name);
+        let remedy = if is_admitted { ": to refuse a certificate of that name, create the user first" } else { "" };
+
+        match document.user_mut(name) {
+            Some(user) => user.remove(),
+            None => ensure!(!is_first, "there is no user {name}{remedy}"),
+        }
+        Ok(())
+    }
+
+    fn forget_in(&self, document: &mut Document, is_first: bool) -> Result<()> {
+        let name = &self.name;
+        match document.users.remove(name) {
+            Some(user) => ensure!(user.is_removed(), "user {name} is not removed: give --remove first"),
+            None => ensure!(!is_first, "there is no removed user {name}"),
+        }
+        Ok(())
+    }
+
+    fn set_in(&self, document: &mut Document) {
+        // A name belongs to one user only, so a removed one gives it up.
+        let certificates: BTreeSet<String> = self.certificate.iter().map(|name| name.to_ascii_lowercase()).collect();
+        for removed in document.users.values_mut().filter(|user| user.is_removed()) {
+            removed.certificates.retain(|name| !certificates.contains(name));
+        }
+
+        let limits = UserLimits {
+            operations: self.operations_per_second,
+            bytes: self.bytes_per_second,
+            connections: self.connections,
+        };
+        let user = document.users.entry(self.name.clone()).or_default();
+        let tokens = std::mem::take(&mut user.tokens);
+        *user = User { roles: self.role.iter().cloned().collect(), certificates, tokens, limits };
     }
 }
 
@@ -348,14 +389,25 @@ fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> 
 }
 
 fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
-    let document = match ask(target, &AdminRequest::Access, Instant::now() + target.timeout())? {
+    let mut document = match ask(target, &AdminRequest::Access, Instant::now() + target.timeout())? {
         AdminReply::Access { text } => Document::decode(text.as_bytes())?,
         other => return Ok(refused(&other, target.json)),
     };
+
+    // To a reader or a script, a removed user is no user.
+    let removed: BTreeSet<String> =
+        document.users.iter().filter(|(_, user)| user.is_removed()).map(|(name, _)| name.clone()).collect();
+    document.users.retain(|_, user| !user.is_removed());
+
     if target.json {
-        println!("{}", serde_json::to_string_pretty(&document)?);
+        let mut shown = serde_json::to_value(&document)?;
+        if !removed.is_empty() {
+            shown["removed"] = json!(removed);
+        }
+        println!("{}", serde_json::to_string_pretty(&shown)?);
         return Ok(SUCCESS);
     }
+
     let joined = |names: &BTreeSet<String>| names.iter().cloned().collect::<Vec<_>>().join(" ");
     let limits = |limits: &UserLimits| {
         let operations = limits.operations.map(|count| format!("{count} operations/s"));
@@ -384,6 +436,9 @@ fn show(target: &ClusterArgs) -> Result<CommandOutcome> {
         [name.clone(), keys.collect::<Vec<_>>().join(", "), cluster.collect::<Vec<_>>().join(" ")]
     });
     println!("{}", table::headed(["role", "keys", "cluster"]).add_rows(roles));
+    if !removed.is_empty() {
+        println!("removed, and refused: {}", joined(&removed));
+    }
     println!(
         "{}",
         if document.enforced {

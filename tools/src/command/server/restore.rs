@@ -129,7 +129,7 @@ fn report_users(users: &RestoredUsers) {
                 "ringraft: {} user(s) and {} role(s) are restored, and permissions are {}. Their certificates and token files \
                  work if this node's files are from `ringraft cluster prepare --restore BACKUP --authority OLD`; otherwise \
                  they need new ones",
-                users.len(),
+                users.values().filter(|user| !user.is_removed()).count(),
                 roles.len(),
                 if enforced { "on" } else { "off" }
             ),

@@ -3,7 +3,6 @@
 //! Invariants: the secret is written to one private file, never to a terminal or a log. The file is kept only if its
 //! token is valid or may be valid.
 
-use std::cell::Cell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -19,7 +18,7 @@ use ringraft_tools::credentials::{self, Credentials};
 
 use super::change;
 use crate::command::shared::client::ClusterArgs;
-use crate::command::shared::outcome::{CommandOutcome, FAILURE, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, FAILURE, Usage};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -73,10 +72,8 @@ impl SetToken {
         let is_new = !dir.exists();
         let path = self.write_files(dir, &own, &token)?;
         let known = KnownToken { hash: token.hash(), ends: token.ends() };
-        let is_enforced = Cell::new(true);
         let made = change(&self.target, |document, is_first| {
-            is_enforced.set(document.enforced);
-            let user = document.users.get_mut(&self.user);
+            let user = document.user_mut(&self.user);
             let user =
                 user.with_context(|| format!("there is no user {}: create it with `ringraft access user`", self.user))?;
             let before = user.tokens.insert(self.name.clone(), known.clone());
@@ -97,9 +94,6 @@ impl SetToken {
             if is_new {
                 let _ = fs::remove_dir_all(dir); // this command created the directory
             }
-        }
-        if made.as_ref().is_ok_and(|outcome| *outcome == SUCCESS) && !is_enforced.get() {
-            eprintln!("ringraft: whoever has this token may do everything until you run `ringraft access on`");
         }
         made
     }

@@ -302,9 +302,11 @@ fn crashes_and_moves_that_cannot_go_on_are_told_and_do_not_fail_the_command() {
 #[test]
 fn security_is_no_topic_while_a_node_is_down() {
     let speaks_of_security = |status: &ClusterReport| shown(status, View::ForScripts).concat().contains("security");
-    for (tls, is_pressing) in [("require", false), ("accept", true)] {
+    for (tls, is_enforced, is_pressing) in [("require", true, false), ("require", false, true), ("accept", false, true)]
+    {
         let mut status = healthy();
         set_on_all(&mut status, "tls", &json!(tls));
+        set_on_all(&mut status, "access_enforced", &json!(is_enforced));
         assert_eq!(speaks_of_security(&status), is_pressing);
         kill(&mut status, 3);
         assert!(!speaks_of_security(&status));

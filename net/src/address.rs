@@ -17,6 +17,16 @@ pub fn split(address: &str) -> Option<(&str, u16)> {
     (is_host && port != 0).then_some((host, port))
 }
 
+/// What a message says in place of an address for which [`may_hold_password`] holds.
+pub const NO_PASSWORD: &str = "an address has no user, password or query, so this one is not repeated here";
+
+/// Whether a text that was given as an address has the user or the query of a URL. No message may repeat any part of it,
+/// or of its list: a password can have commas, so nobody knows where it begins and ends.
+#[must_use]
+pub fn may_hold_password(text: &str) -> bool {
+    text.contains(['@', '?'])
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

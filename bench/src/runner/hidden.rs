@@ -8,7 +8,7 @@ use crate::flags::rival_address::{split_userinfo, urls};
 
 const HIDDEN: &str = "***";
 /// The flags whose value is an address, which may have a password even without a scheme.
-const ADDRESS_FLAGS: [&str; 3] = ["--etcd", "--redis", "--valkey"];
+const ADDRESS_FLAGS: [&str; 5] = ["--etcd", "--redis", "--valkey", "--endpoints", "--addr"];
 /// How the names of the flags and variables with a credential end.
 const SECRET_FLAG_ENDS: [&str; 3] = ["-user", "-password", "-pass"];
 const SECRET_VARIABLE_ENDS: [&str; 3] = ["_USER", "_PASSWORD", "_AUTH"];
@@ -117,6 +117,7 @@ mod tests {
             ("bench --etcd http://u:p@a,http://u:p@b", Some("bench --etcd 'http://***@a,http://***@b'")),
             ("bench --etcd-user=u:p --redis-password p -n", Some("bench '--etcd-user=***' --redis-password '***' -n")),
             ("bench --redis-password 'p q", Some("bench --redis-password ***")),
+            ("bench --endpoints u:p@h:1", Some("bench --endpoints '***@h:1'")),
             ("bench --redis-password #p", Some("bench --redis-password ***")),
         ] {
             assert_eq!(hidden_line(line), expected.unwrap_or(line));

@@ -8,6 +8,7 @@ use std::fmt::{self, Write as _};
 use std::io;
 use std::path::{self, Path};
 
+use ringraft_net::address::may_hold_password;
 use ringraft_net::excerpt::{VALUE_CHARS_MAX, excerpt};
 use ringraft_net::text::explained;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
@@ -86,8 +87,14 @@ fn toml_problem(error: &toml::de::Error, text: &str) -> String {
     let Some(before) = error.span().and_then(|span| text.get(..span.start)) else { return error.message().to_owned() };
     let number = before.matches('\n').count();
     let column = before.chars().rev().take_while(|character| *character != '\n').count();
-    let line = excerpt(text.lines().nth(number).unwrap_or_default(), VALUE_CHARS_MAX);
-    format!("{} at line {}, column {}: `{line}`", error.message().trim_end(), number + 1, column + 1)
+    let problem = format!("{} at line {}, column {}", error.message().trim_end(), number + 1, column + 1);
+
+    // The line may be a URL whose quotation marks were forgotten.
+    let line = text.lines().nth(number).unwrap_or_default();
+    if may_hold_password(line) {
+        return problem;
+    }
+    format!("{problem}: `{}`", excerpt(line, VALUE_CHARS_MAX))
 }
 
 /// The first key that a JSON object has twice. The parsers of the other formats refuse that themselves.

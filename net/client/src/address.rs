@@ -8,6 +8,8 @@ use std::{
     sync::Arc,
 };
 
+use ringraft_net::address::{NO_PASSWORD, may_hold_password};
+
 /// Where a shard listens.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Address {
@@ -49,8 +51,12 @@ pub fn listed(lists: &[String]) -> Vec<String> {
 /// Like `listed`, but checks that every item is a valid address.
 ///
 /// # Errors
-/// Names the invalid item, or says that the list is empty.
+/// Names the invalid item unless the list may have a password, or says that the list is empty.
 pub fn addresses(lists: &[String]) -> Result<Vec<String>, String> {
+    if lists.iter().any(|list| may_hold_password(list)) {
+        return Err(format!("{NO_PASSWORD}: expected HOST:PORT[,HOST:PORT...]"));
+    }
+
     let found = listed(lists);
     match found.iter().find(|item| Address::parse(item).is_none()) {
         Some(item) => Err(format!("invalid address `{item}`: expected HOST:PORT[,HOST:PORT...]")),
@@ -61,7 +67,9 @@ pub fn addresses(lists: &[String]) -> Result<Vec<String>, String> {
 
 /// Adds the address to a resolver error.
 pub(super) fn unresolved(address: &impl fmt::Debug, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("{address:?}: {error}"))
+    let address = format!("{address:?}");
+    let shown = if may_hold_password(&address) { NO_PASSWORD } else { &address };
+    io::Error::new(error.kind(), format!("{shown}: {error}"))
 }
 
 impl fmt::Display for Address {
@@ -105,6 +113,14 @@ mod tests {
         assert!(given(&["a:1,b"]).unwrap_err().contains("invalid address `b`"));
         for nothing in [&[][..], &[""], &[" , "]] {
             assert!(given(nothing).unwrap_err().contains("no address given"), "{nothing:?}");
+        }
+    }
+
+    #[test]
+    fn no_error_repeats_a_password() {
+        for text in ["redis://ada:hunter2@db:1", "hunter2@db:1", "ada:hunter2,x@db:1", "db:1?password=hunter2"] {
+            assert!(!addresses(&[String::from(text)]).unwrap_err().contains("hunter2"), "{text}");
+            assert!(!unresolved(&text, &io::ErrorKind::NotFound.into()).to_string().contains("hunter2"), "{text}");
         }
     }
 

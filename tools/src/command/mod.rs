@@ -158,6 +158,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Cli {
     let arguments = ordered(arguments);
     let parsed = overview::for_arguments(Cli::command(), &arguments).try_get_matches_from(arguments);
     let mut matches = parsed.unwrap_or_else(|error| tips::added_to(error).exit());
+    shared::passwords::check(&matches).unwrap_or_else(|error| error.exit());
     Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit())
 }
 

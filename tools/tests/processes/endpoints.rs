@@ -1,4 +1,6 @@
-//! Commands whose endpoints are not all what they should be: of another cluster, or frozen.
+//! Commands whose endpoints are not all what they should be: of another cluster, frozen, or with a password.
+
+use std::process::Command;
 
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use rustix::process::Signal;
@@ -45,4 +47,51 @@ fn a_command_begins_with_an_endpoint_that_answers() {
     let output = ringraft(&["put", "k", "v", "--endpoints", &endpoints.join(",")]);
     cluster.signal(frozen, Signal::CONT).unwrap();
     assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+}
+
+#[test]
+fn no_command_repeats_the_password_of_an_address() {
+    let lines = [
+        "get key --endpoints URL",
+        "--addr=URL status",
+        "bench --protocol redis --endpoints URL",
+        "bench --protocol http --endpoints 127.0.0.1:1,URL",
+        "join --data-dir none --address 127.0.0.1:1 --seed URL",
+        "join --data-dir none --address URL --seed 127.0.0.1:1",
+        "node add 4 --address URL --endpoints 127.0.0.1:1",
+        "node --join-addr URL",
+        "config show --peers 1=URL",
+        "config show --tracing-endpoint URL",
+        "config show --http-address URL",
+    ];
+    let urls = ["http://ada:hunter2@127.0.0.1:1", "ada:hunter2,hunter2@127.0.0.1:1", "127.0.0.1:1?password=hunter2"];
+    for url in urls {
+        for line in lines {
+            let output = ringraft(&line.replace("URL", url).split(' ').collect::<Vec<_>>());
+            let said = text(&output) + &String::from_utf8_lossy(&output.stderr);
+            assert!(said.contains("no user, password or query") && !said.contains("hunter2"), "{line}: {said}");
+        }
+
+        // The help shows the values of variables.
+        for line in ["get key", "get --help", "config show", "node --help"] {
+            let mut command = Command::new(binary());
+            command.args(line.split(' ')).env("RINGRAFT_ENDPOINTS", url).env("RINGRAFT_TRACING_ENDPOINT", url);
+            let output = command.output().unwrap();
+            let said = text(&output) + &String::from_utf8_lossy(&output.stderr);
+            assert!(!said.contains("hunter2"), "{line}: {said}");
+        }
+    }
+}
+
+#[test]
+fn neither_a_broken_file_nor_a_list_of_machines_shows_a_password() {
+    let (directory, url) = (temp_dir(), "http://ada:hunter2@127.0.0.1:1");
+    let [file, prepared] = ["node.toml", "prod"].map(|name| directory.path().join(name).display().to_string());
+    std::fs::write(&file, format!("tracing_endpoint = {url}\n")).unwrap();
+
+    for words in [&["config", "show", "--config", &file][..], &["cluster", "prepare", "--dir", &prepared, url]] {
+        let output = ringraft(words);
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && !said.contains("hunter2"), "{said}");
+    }
 }

@@ -36,7 +36,7 @@ const NODE_FILE: &str = "/etc/ringraft/node.toml";
 pub(crate) struct ClusterArgs {
     /// Addresses of one or more nodes, `host:port,host:port`; the client learns the others from them.
     #[arg(long, visible_alias = "addr", value_name = "ADDRESSES", value_delimiter = ',')]
-    #[arg(env = "RINGRAFT_ENDPOINTS", required_unless_present = "dir")]
+    #[arg(env = "RINGRAFT_ENDPOINTS", hide_env_values = true, required_unless_present = "dir")]
     endpoints: Vec<String>,
     /// Directory of a cluster made by `ringraft cluster start`; overrides --endpoints.
     #[arg(long, value_name = "DIR")]

@@ -4,6 +4,7 @@ pub(super) mod bytes;
 pub(super) mod client;
 pub(super) mod outcome;
 pub(super) mod own_addresses;
+pub(super) mod passwords;
 pub(super) mod permissions;
 pub(super) mod removal;
 pub(super) mod settings;

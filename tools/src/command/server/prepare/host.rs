@@ -23,6 +23,11 @@ pub(super) struct Host {
 impl Host {
     /// Reads the machines of the command line.
     pub(super) fn read_all(texts: &[String], cores: Option<u16>) -> Result<Vec<Self>, String> {
+        // A URL may have a password, with commas in it, so no item of the list can be shown.
+        if texts.iter().any(|text| text.contains("://")) {
+            return Err(String::from("invalid machine: expected HOST or HOST=CORES, not a URL"));
+        }
+
         let listed = texts.iter().filter(|text| !text.trim().is_empty());
         let hosts: Vec<Self> = listed.map(|text| Self::read(text, cores)).collect::<Result<_, _>>()?;
         if let Some(twice) = hosts.iter().find(|host| hosts.iter().filter(|other| other.name == host.name).count() > 1)

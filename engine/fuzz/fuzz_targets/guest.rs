@@ -68,7 +68,8 @@ fn server() -> ShardServer<usize> {
     settings.entry_bytes_max = 4 << 10;
     (settings.live.proposals_max, settings.live.connections_max) = (20, GUESTS_MAX + 1);
     (settings.live.reply_bytes_max, settings.live.commit_delay_max_us) = (4 << 10, 0);
-    settings.security = SecuritySettings { cluster: CLUSTER, tls: Mode::Require, random: Some(|| 0x5eed) };
+    settings.security =
+        SecuritySettings { cluster: CLUSTER, tls: Mode::Require, first_users: None, random: Some(|| 0x5eed) };
     let disk = MemDisk::new(&wal_config(), 2);
     let recovered = disk.recover(&wal_config()).expect("an empty log");
     let shard = Shard::from_log(settings, wal_config(), recovered, BTreeMap::new(), Box::new(disk)).expect("settings");

@@ -37,6 +37,11 @@ impl SettingInfo {
         self.bounds.starts_with("a path")
     }
 
+    /// Whether the value has one or more addresses.
+    pub(super) fn is_address(&self) -> bool {
+        self.bounds.contains("host:port")
+    }
+
     /// Whether the value is one of a few words.
     pub(super) fn is_choice(&self) -> bool {
         self.unit == "text"
@@ -49,6 +54,7 @@ impl SettingInfo {
             ("cluster_id", ..) => "HEX",
             ("peers", ..) => "ID=HOST:PORT,..",
             ("moved", ..) => "OLD=NEW,..",
+            ("first_users", ..) => "NAME=ROLE,..",
             ("cpus", ..) => "CORE,..",
             ("log_level", ..) => "LEVEL",
             ("tracing_service_name", ..) => "NAME",
@@ -97,6 +103,7 @@ impl clap::Args for GivenSettings {
     fn augment_args(command: Command) -> Command {
         command.args(SETTINGS.iter().map(|info| {
             let flag = Arg::new(info.key).long(info.key.replace('_', "-")).aliases(info.aliases).env(info.environment);
+            let flag = flag.hide_env_values(info.is_address()); // it may be a URL with a password
             let first = FIRST_SETTINGS.iter().position(|key| *key == info.key);
             let flag = match first {
                 Some(position) => flag.help_heading(FIRST_HEADING).display_order(position),

@@ -15,6 +15,7 @@ mod choices;
 mod declare;
 mod descriptors;
 mod file;
+mod first_users;
 mod foreign;
 mod load;
 pub(crate) mod memory;
@@ -31,6 +32,7 @@ pub use choices::IoBackend;
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
+pub use first_users::FirstUsers;
 pub use foreign::ForeignFlags;
 pub use resolved::Resolved;
 pub use valid::ValidNodeConfig;
@@ -38,6 +40,7 @@ pub(crate) use valid::digest_of;
 pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, Repair, ServiceName, Switch};
 use values::{SettingText, Zone};
 
+use ringraft_net::address::{NO_PASSWORD, may_hold_password};
 use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, VALUE_CHARS_MAX, excerpt};
 use ringraft_net::tls::Mode;
 
@@ -289,9 +292,12 @@ settings! {
         /// connects to other nodes without it. prefer: it also connects to other nodes with TLS. require: it refuses
         /// every connection without TLS. Only require protects the cluster.
         tls: Mode = "off", "off, accept, prefer or require", "RINGRAFT_TLS", own;
-        /// Whether a new node may listen on a network without `tls = require`. Whoever can connect to such a node can read and
-        /// change all data. Loopback addresses are always allowed.
+        /// Whether the node may listen on a network without `tls = require`. Whoever can connect to such a node can read and
+        /// change all data. Loopback addresses are always allowed, and a node that was open at its last start stays so.
         open_network: Switch = "off", "off or on", "RINGRAFT_OPEN_NETWORK", own;
+        /// The users with which a secured cluster begins, each with the role admin or monitor. Permissions are then on
+        /// from its first request. Give all nodes the same value. It has no effect once the cluster has stored users.
+        first_users: FirstUsers = "", "name=role, separated by commas", "RINGRAFT_FIRST_USERS", own;
         /// File with the certificate of this node, in PEM. `ringraft tls node` makes one. A reload of the configuration
         /// reads all three TLS files again.
         tls_certificate: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_CERTIFICATE", own + reload;
@@ -422,7 +428,15 @@ fn long(text: impl Display) -> String {
 impl NodeConfigError {
     fn value(key: &'static str, value: &str, origin: &str, problem: String) -> Self {
         let info = info(key);
-        let (value, origin) = (value.to_owned(), origin.to_owned());
+
+        // The problem quotes a part of the value, so neither can be shown.
+        let (value, problem) = if info.is_address() && may_hold_password(value) {
+            (String::from("***"), String::from(NO_PASSWORD))
+        } else {
+            (value.to_owned(), problem)
+        };
+
+        let origin = origin.to_owned();
         Self::Value { key, value, origin, problem, bounds: info.bounds, environment: info.environment }
     }
 

@@ -80,6 +80,7 @@ impl NodeConfig {
         self.check_required()?;
         self.check_addresses()?;
         self.check_relations()?;
+        self.check_first_users()?;
         let config = ValidNodeConfig(self, Vec::new());
         let moved = config.moved_addresses();
         relation(!moved.values().any(|new| moved.contains_key(new)), || {
@@ -108,6 +109,20 @@ impl NodeConfig {
             )
         })?;
         Ok(config)
+    }
+
+    fn check_first_users(&self) -> Result<(), NodeConfigError> {
+        let Some(document) = self.first_users.document() else { return Ok(()) };
+        relation(self.tls == Mode::Require, || {
+            String::from(
+                "first_users cannot be recognized without certificates: set tls = require, or remove first_users",
+            )
+        })?;
+
+        let bytes = document.encode().len();
+        relation(bytes <= self.value_bytes_max as usize, || {
+            format!("value_bytes_max = {} is too small for first_users: make it at least {bytes}", self.value_bytes_max)
+        })
     }
 
     fn check_required(&self) -> Result<(), NodeConfigError> {
@@ -468,7 +483,12 @@ impl ValidNodeConfig {
             incarnation,
             log_id: 0,
             promises: PromiseRecord::default(),
-            security: SecuritySettings { cluster: self.cluster_id.0, tls: self.tls, random: None },
+            security: SecuritySettings {
+                cluster: self.cluster_id.0,
+                tls: self.tls,
+                first_users: self.first_users.document(),
+                random: None,
+            },
             script_time: None,
             live: self.live(),
         }

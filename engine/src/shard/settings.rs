@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ringraft_access::Document;
 use ringraft_net::tls::Mode;
 use ringraft_raft::{Config, GroupId, Membership, NodeId};
 
@@ -64,12 +65,14 @@ pub struct ShardSettings {
 }
 
 /// Settings for authentication and for unpredictable session ids.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct SecuritySettings {
     /// The cluster id, by which node certificates are recognized.
     pub cluster: [u8; 16],
     /// Which connections use TLS.
     pub tls: Mode,
+    /// The users that the leader of group 0 stores if the cluster has none yet.
+    pub first_users: Option<Document>,
     /// The source of random numbers. Without one, session ids are predictable.
     pub random: Option<fn() -> u64>,
 }

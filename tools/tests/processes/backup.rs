@@ -252,7 +252,7 @@ fn users_and_their_permissions_are_restored() {
     cluster.does("access role", "reader --read shop/");
     cluster.does("access user", "shop --role reader");
     cluster.does("access user", "ada --role admin");
-    cluster.does("access on", &ada);
+    cluster.does("access user", &format!("admin --remove {ada}"));
     cluster.does("backup", &format!("--to {backup} {ada}"));
     let users = cluster.does("access show", &format!("--json {ada}"));
     drop(cluster);

@@ -64,6 +64,19 @@ fn a_cluster_lives_in_a_directory_whose_name_is_not_utf8() {
 }
 
 #[test]
+fn a_secured_local_cluster_begins_with_permissions() {
+    let (_place, parent) = (place(), temp_dir());
+    let directory = parent.path().join("cluster");
+    let cluster = ClusterIn(&directory);
+    cluster.start("--nodes=1 --secure");
+    assert!(cluster.does("access show", "").contains("on: users may do only what their roles allow"));
+
+    // The same command starts it again, although it has stored one more argument for the nodes.
+    cluster.does("cluster stop", "");
+    cluster.start("--nodes=1 --secure");
+}
+
+#[test]
 fn all_nodes_of_a_restored_cluster_get_the_given_ports() {
     let (old, parent) = (TestCluster::start(&shape(1)), temp_dir());
     let (backup, directory) = (parent.path().join("backup").display().to_string(), parent.path().join("new"));

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use ringraft_tools::ports;
 
 use crate::backup::{does, fails};
-use crate::harness::{assert_refused, binary, place, temp_dir, text};
+use crate::harness::{assert_refused, binary, place, ringraft, temp_dir, text};
 use crate::machines::LoneNode;
 
 /// The directory of `cluster prepare`, with machines at loopback addresses.
@@ -118,6 +118,32 @@ impl Prepared {
         ]);
         text(&curl.arg(format!("https://127.0.0.1:{}{path}", self.port + 1)).output().expect("curl is there"))
     }
+}
+
+#[test]
+fn a_prepared_cluster_begins_with_permissions_and_keeps_them_without_the_setting() {
+    let (_place, dir) = (place(), temp_dir());
+    let cluster = Prepared::new(dir.path(), &["127.0.0.1"]);
+    let made = ringraft(&["tls", "user", "--dir", &cluster.file(""), "ada"]);
+    assert!(String::from_utf8_lossy(&made.stderr).contains("ringraft access user ada --role"), "{made:?}");
+    let [admin, ada, prometheus] = ["admin.json", "ada.json", "prometheus.json"].map(|name| cluster.file(name));
+
+    // The stranger asks first, and again and again until the node knows its users.
+    let node = cluster.launch(1, &["format"]);
+    let check = || {
+        cluster.refuses(&ada, &["put", "key", "value"], "only users of this cluster may connect");
+        cluster.does(&admin, &["put", "key", "value"]);
+        cluster.refuses(&prometheus, &["get", "key"], "user prometheus may not read");
+        let answers = ["/metrics", "/kv/key"].map(|path| cluster.curl(&cluster, "prometheus", path));
+        assert_eq!(answers, ["200", "403"]);
+    };
+    check();
+    drop(node);
+
+    let settings = fs::read_to_string(cluster.config(1)).expect("a file");
+    fs::write(cluster.config(1), settings.replace("\nfirst_users =", "\n# first_users =")).expect("a file");
+    let _node = cluster.start(1, &["format"]);
+    check();
 }
 
 #[test]

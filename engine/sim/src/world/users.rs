@@ -11,7 +11,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ringraft_access::{ADMIN, Access, Caller, Document, User};
+use ringraft_access::{ADMIN, Access, AccessRole, Caller, Document, User};
 use ringraft_engine::ports::clients::ConnectionId;
 use ringraft_engine::server::Proof;
 use ringraft_engine::shard::{SecuritySettings, Shard};
@@ -67,25 +67,30 @@ impl AccessAdmin {
     }
 }
 
+/// The role that allows nothing.
+const IDLE: &str = "idle";
+
 fn user(client: usize) -> String {
     format!("c{client}")
 }
 
-/// A document that gives every client full permissions, except a barred guest. That is removed, or has no role.
+/// A document that gives every client full permissions, except a barred guest. That is removed, or has a role that
+/// allows nothing.
 fn document(epoch: u64, clients: usize, is_barred: bool) -> Document {
     let is_removed = |client| is_barred && client == GUEST && epoch % 4 < 2;
     let users = (0..clients).filter(|client| !is_removed(*client)).map(|client| {
-        let roles = if is_barred && client == GUEST { BTreeSet::new() } else { BTreeSet::from([String::from(ADMIN)]) };
-        (user(client), User { roles, ..User::default() })
+        let role = if is_barred && client == GUEST { IDLE } else { ADMIN };
+        (user(client), User { roles: BTreeSet::from([String::from(role)]), ..User::default() })
     });
-    Document { epoch, enforced: true, users: users.collect(), ..Document::default() }
+    let roles = [(String::from(IDLE), AccessRole::default())].into();
+    Document { epoch, enforced: true, users: users.collect(), roles, ..Document::default() }
 }
 
 /// Whether this document bars the guest.
 fn bars(access: &Access) -> bool {
     let document = access.text().and_then(|text| Document::decode(text).ok());
     document.is_some_and(|document| {
-        document.enforced && document.users.get(&user(GUEST)).is_none_or(|guest| guest.roles.is_empty())
+        document.enforced && document.users.get(&user(GUEST)).is_none_or(|guest| !guest.roles.contains(ADMIN))
     })
 }
 
@@ -99,7 +104,7 @@ impl RunPlan {
     pub(crate) fn security(&self) -> SecuritySettings {
         let cluster = self.cluster();
         if self.users {
-            SecuritySettings { cluster, tls: Mode::Require, random: Some(salt) }
+            SecuritySettings { cluster, tls: Mode::Require, first_users: None, random: Some(salt) }
         } else {
             SecuritySettings::default()
         }

@@ -185,7 +185,9 @@ impl Control {
         requester: Requester,
         shard: &mut ShardPort<'_>,
     ) -> Handled {
-        if let Some(redirect) = self.redirect(|replica| replica.has_taken_over() && self.users.are_read(), shard) {
+        if let Some(redirect) =
+            self.redirect(|replica| replica.has_taken_over() && self.users.are_read(shard.settings), shard)
+        {
             return Handled::Now(redirect);
         }
         match next {

@@ -11,6 +11,9 @@
 //! The replica of group 0 can be behind for any length of time, for want of memory, space or a link to its leader, while
 //! the node serves other groups. So the nodes compare their users once a second, and the newer document wins.
 //!
+//! A new cluster has no users in group 0. If its nodes have the setting `first_users`, the leader stores those, and until
+//! then only nodes are admitted. So permissions are on from the first request, and stay on if the setting is lost.
+//!
 //! Invariants: all shards of a node use the same document. A client that loses all permissions is disconnected, and a watch
 //! that is no longer allowed ends. A change replaces exactly the document that its author saw, because its epoch must
 //! be one higher.
@@ -31,6 +34,7 @@ use crate::ports::peers::Peers;
 use crate::shard::board::NodeBoard;
 use crate::shard::port::UsersPort;
 use crate::shard::rules;
+use crate::shard::settings::ShardSettings;
 use crate::state_machine::ACCESS_KEY;
 use crate::topology::CONTROL_GROUP;
 
@@ -91,15 +95,18 @@ impl ShardUsers {
         self.is_cut_off = !replica.is_some_and(Group::is_current) && shard.ticks > STORED_PERMISSIONS_TICKS;
         // Without certificates, anybody can speak as a peer.
         if let Some(text) = self.received.take().filter(|_| shard.settings.security.tls == Mode::Require) {
-            self.take(Access::read(&text, cluster));
+            self.take(Access::read(&text, cluster), shard.settings);
         }
         if let Some(Group { state, .. }) = serving.filter(|replica| self.read_at != Some(replica.state.last_applied()))
         {
             let text = state.machine().get(ACCESS_KEY);
             if self.read_at.replace(state.last_applied()).is_none() || text != self.stored.as_deref() {
                 self.stored = text.map(<[u8]>::to_vec);
-                self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)));
+                self.take(text.map_or_else(Access::default, |text| Access::read(text, cluster)), shard.settings);
             }
+        }
+        if self.lacks_first_users(shard.settings) {
+            store_first_users(shard);
         }
         if let Some(newest) = &self.newest
             && self.published.replace(removed.len()) != Some(removed.len())
@@ -115,7 +122,13 @@ impl ShardUsers {
 
     /// Adopts a document of users unless it is outdated. An unreadable document, which has no epoch and admits no user,
     /// is always adopted.
-    fn take(&mut self, access: Access) {
+    fn take(&mut self, access: Access, settings: &ShardSettings) {
+        // The absence of users would let every certificate do everything, until the first ones are stored.
+        let is_absence = access.epoch() == 0 && !access.is_enforced();
+        if is_absence && settings.security.first_users.is_some() {
+            return;
+        }
+
         let is_unreadable = access.epoch() == 0 && access.is_enforced();
         if access.epoch() >= self.version || is_unreadable {
             self.version = self.version.max(access.epoch().saturating_add(1));
@@ -174,9 +187,15 @@ impl ShardUsers {
         }
     }
 
-    /// Whether the users have been read from group 0 since the start.
-    pub(super) fn are_read(&self) -> bool {
-        self.read_at.is_some()
+    /// Whether the users have been read from group 0 since the start. The first ones count only once they are stored, so
+    /// that no operator's change takes their place.
+    pub(super) fn are_read(&self, settings: &ShardSettings) -> bool {
+        self.read_at.is_some() && !self.lacks_first_users(settings)
+    }
+
+    /// Whether group 0 was read and has no users, although the cluster is to begin with some.
+    fn lacks_first_users(&self, settings: &ShardSettings) -> bool {
+        self.read_at.is_some() && self.stored.is_none() && settings.security.first_users.is_some()
     }
 
     pub(super) fn reply(&self) -> AdminReply {
@@ -244,6 +263,20 @@ impl ShardUsers {
         };
         self.change = None;
         shard.clients.reply_admin(requester, &reply, shard.counters);
+    }
+}
+
+/// Proposes the first users, if this shard leads group 0. The write changes nothing if another has come before it, so
+/// each new leader can simply try again.
+fn store_first_users(shard: &mut UsersPort<'_>) {
+    let control = shard.groups.get(CONTROL_GROUP);
+    let may_propose =
+        control.is_some_and(|replica| replica.has_taken_over() && !replica.writes.contains(Requester::USERS));
+
+    if may_propose && let Some(document) = &shard.settings.security.first_users {
+        let text = document.encode();
+        let write = OperationRef::CompareAndSet { key: ACCESS_KEY, expected: None, value: text.as_bytes() };
+        write_control_key(write, Requester::USERS, shard.now_us, shard.groups);
     }
 }
 

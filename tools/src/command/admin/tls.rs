@@ -45,6 +45,7 @@ tls_key and tls_authorities.";
 const USER_EXAMPLES: &str = "\
 Examples:
   ringraft tls user --dir ./tls ada
+  ringraft access user ada --role admin --credentials ./tls/admin.json --endpoints 10.0.0.1:7100
   ringraft put --credentials ./tls/ada.json --endpoints 10.0.0.1:7100 greeting hello";
 
 const RENEW_EXAMPLES: &str = "\
@@ -210,7 +211,11 @@ pub(crate) fn run(arguments: &TlsCommand) -> Result<CommandOutcome> {
             Authority::open(dir)?.renewing(*renew).node(*id, host, *days)?
         }
         TlsCommand::User(User { dir, name, days, renew }) => {
-            Authority::open(dir)?.renewing(*renew).user(name, *days)?
+            let credentials = Authority::open(dir)?.renewing(*renew).user(name, *days)?;
+            if !renew {
+                eprintln!("next: as an administrator, give the user a role: ringraft access user {name} --role ROLE");
+            }
+            credentials
         }
     };
     println!("{}", made.display());

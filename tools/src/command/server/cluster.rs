@@ -294,7 +294,7 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
             base_port: arguments.port,
             http,
             hosts: Vec::new(),
-            node_arguments: arguments.node_arguments.clone(),
+            node_arguments: stored_arguments(&arguments.node_arguments, arguments.secure),
             secure: arguments.secure,
         };
         if arguments.restore.is_empty() {
@@ -306,6 +306,16 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
             cluster
         }
     })
+}
+
+/// The arguments that the nodes of a new cluster get at every start. A secured one begins with permissions on, for the
+/// user whose certificate it has.
+fn stored_arguments(given: &[String], is_secured: bool) -> Vec<String> {
+    let mut arguments = given.to_vec();
+    if is_secured && !given.iter().any(|argument| argument.starts_with("--first-users")) {
+        arguments.push(String::from("--first-users=admin=admin"));
+    }
+    arguments
 }
 
 fn start(arguments: &Start) -> Result<CommandOutcome> {
@@ -464,7 +474,9 @@ fn check_same(arguments: &Start, file: &ClusterFile) -> Result<()> {
     );
     ensure!(!arguments.secure || file.secure, "a cluster can only be secured when it is created: use another --dir");
     ensure!(
-        arguments.node_arguments.is_empty() || arguments.node_arguments == file.node_arguments,
+        arguments.node_arguments.is_empty()
+            || arguments.node_arguments == file.node_arguments
+            || stored_arguments(&arguments.node_arguments, file.secure) == file.node_arguments,
         "arguments for the nodes can only be given when a cluster is created: change `node_arguments` in {}, or use \
          another --dir",
         arguments.dir.join("cluster.json").display()

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches};
+use ringraft_access::{ADMIN, MONITOR};
 use ringraft_engine::config::{NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file};
+use ringraft_tools::authority::SCRAPER;
 use serde::{Deserialize, Serialize};
 
 use super::host::Host;
@@ -31,6 +33,9 @@ pub(super) struct Plan {
     /// The most shards that the disks of the new nodes hold, if the operator has said so.
     #[serde(skip)]
     pub(super) disk_shards: Option<u16>,
+    /// Whether the nodes get the setting `first_users`. Those that are added later copy it from the others.
+    #[serde(skip)]
+    has_first_users: bool,
 }
 
 /// The command that creates the data directory of a node.
@@ -104,6 +109,8 @@ impl Plan {
                 .collect::<Result<_, _>>()
                 .map_err(|error| format!("--restore: {error}"))?,
             disk_shards: arguments.disk_shards,
+            // Under the old authority the old clients must keep working, also those that the backup has no user for.
+            has_first_users: !arguments.open && arguments.authority.is_none(),
         })
     }
 
@@ -136,6 +143,9 @@ impl Plan {
         // A later node takes the placement of the others instead, which may be too old to know the setting.
         if is_first_machine {
             chosen.push(String::from("--placement=even"));
+        }
+        if self.has_first_users {
+            chosen.push(format!("--first-users={}={ADMIN},{SCRAPER}={MONITOR}", super::ADMIN));
         }
         let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));

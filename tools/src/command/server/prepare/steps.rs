@@ -170,7 +170,8 @@ fn watch(dir: &Path, plan: &Plan, first: &PreparedNode) -> String {
 
     if first.creation == Creation::Join {
         text.push_str("If it runs already, give it the files of that directory and let it reload (SIGHUP).\n");
-    } else if scrapes_with_tls(plan, first) {
+    } else if first.creation == Creation::Restore && scrapes_with_tls(plan, first) {
+        // The users of the backup take the place of the first ones.
         let _ = writeln!(
             text,
             "It is the user {SCRAPER}, who needs the permission `--cluster status` while permissions are on."

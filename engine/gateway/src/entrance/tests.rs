@@ -88,8 +88,10 @@ const REQUESTS: [(&str, &str, &[u8]); 11] = [
     ("POST", "/commands", br#"{"commands":[["GET","k"]]}"#),
 ];
 const KEY_MESSAGE: &[u8] = b"\0\0\0\0\x03\x0a\x01k";
-const USERS: &[u8] = br#"{"format":1,"epoch":1,"enforced":true,"roles":{},"users":{
-    "ada":{"roles":["admin"],"certificates":["ada.example"]},"guest":{"roles":[],"certificates":["guest.example"]}}}"#;
+const USERS: &[u8] = br#"{"format":1,"epoch":1,"enforced":true,"roles":{"idle":{}},"users":{
+    "ada":{"roles":["admin"],"certificates":["ada.example"]},
+    "guest":{"roles":["idle"],"certificates":["guest.example"]},
+    "removed":{"roles":[],"certificates":["removed.example"]}}}"#;
 
 fn named(name: &str) -> ClientIdentity {
     ClientIdentity::Named(ClientNames { proven: Proven::named([format!("{name}.example")]), ..ClientNames::default() })
@@ -142,6 +144,7 @@ fn every_guard_holds_on_every_route() {
             (9, without_token, own, ["401", "16"]),
             (9, named("unknown"), own, ["403", "7"]),
             (9, named("guest"), own, ["403", "7"]),
+            (9, named("removed"), own, ["403", "7"]),
             (0, named("ada"), own, ["429", "8"]),
             (9, named("ada"), own, ["passed", "passed"]),
         ] {

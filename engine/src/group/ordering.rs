@@ -223,7 +223,8 @@ impl Group {
 
     /// Queues the write that begins the rules of this term, if a command needs it.
     fn queue_rules(&mut self, io: &Io) {
-        command_rules::queue_if_due(self.core().term(), self.state.machine(), &mut self.writes, io.now_us);
+        let members = io.peers.cluster_protocol;
+        command_rules::queue_if_due(self.core().term(), members, self.state.machine(), &mut self.writes, io.now_us);
     }
 
     /// Answers the reads whose wait is over.

@@ -12,7 +12,6 @@ use std::collections::BTreeSet;
 
 use ringraft_net::redis::reply;
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult};
-use ringraft_raft::Term;
 
 use super::commands::{self, Budget, CommandRules, Keyspace, KeyspaceView, LimitReached, Once, UndoLog};
 use super::{RULES_KEY, StateMachine, rules};
@@ -25,16 +24,7 @@ const SHORT_REPLY_BYTES: usize = 128;
 const FIRST_TIME: &[u8] = b"_\r\n";
 
 impl StateMachine {
-    /// The rules of the entries of a term.
-    pub(crate) fn command_rules_in(&self, term: Term) -> CommandRules {
-        if self.store.get(RULES_KEY) == Some(&term.to_le_bytes()) {
-            CommandRules::Whole
-        } else {
-            CommandRules::Protocol9
-        }
-    }
-
-    /// The rules that will apply to a command that is proposed now. If `RULES_KEY` names an earlier term, the leader
+    /// The oldest rules that may apply to a command that is proposed now. If `RULES_KEY` names an earlier term, the leader
     /// writes its own term there before its first command.
     pub(crate) fn next_command_rules(&self) -> CommandRules {
         if self.store.get(RULES_KEY).is_some() { CommandRules::Whole } else { CommandRules::Protocol9 }
@@ -44,7 +34,7 @@ impl StateMachine {
     pub(super) fn apply_commands(&mut self, request: &ArchivedRequest, version: u64) -> Option<Vec<OperationResult>> {
         let value_bytes_max = self.wire_limits.value_bytes_max;
         let budget = match self.command_rules_in(self.entry_term) {
-            CommandRules::Whole => Budget::whole(),
+            rules @ (CommandRules::Whole | CommandRules::Protocol12) => Budget::under(rules),
             CommandRules::Protocol9 => {
                 Budget::protocol_9(value_bytes_max.max(self.answer_bytes_max), self.entry_bytes)?
             }
@@ -73,7 +63,7 @@ impl StateMachine {
 
     /// Answers a request whose commands change nothing. `now_ms` is the time at which it reads.
     pub(super) fn read_commands(&self, request: &ArchivedRequest, now_ms: u64) -> Vec<OperationResult> {
-        let budget = &Budget::whole();
+        let budget = &Budget::under(CommandRules::Protocol12);
         let mut view = KeyspaceView {
             store: &self.store,
             budget,
@@ -111,35 +101,50 @@ fn carry_out(
     command_count: usize,
 ) -> Vec<OperationResult> {
     let count = request.operations().len();
-    let only_at = |index: usize, result: OperationResult| {
-        let mut results = vec![OperationResult::NotApplied; count];
-        results[index] = result;
-        results
-    };
     if let Some(answer) = rules::answer_of_repeated_write(once, keys) {
-        return only_at(count - 1, OperationResult::Reply(answer));
+        return only_at(count - 1, OperationResult::Reply(answer), count);
     }
+
+    // Another copy of a named request may still be on its way. It must not succeed where this one has had no effect.
+    // Old format: the rules before protocol 12 keep no answer then.
+    let keeps_every_answer = keys.budget.rules >= CommandRules::Protocol12;
+
     let mut results = Vec::with_capacity(count);
     for operation in request.operations() {
         let OperationRef::Check { key, version: expected } = operation else { break };
-        let version = keys.store.version(key);
-        let result = OperationResult::ComparedVersion { swapped: version == expected, version };
-        if version != expected {
-            return only_at(results.len(), result);
+        let (holds, version) = keys.store.check(key, expected);
+        let result = OperationResult::ComparedVersion { swapped: holds, version };
+        if !holds {
+            if let Some(once) = once
+                && keeps_every_answer
+            {
+                once.keep_failed_check(keys, results.len(), version);
+            }
+            return only_at(results.len(), result, count);
         }
         results.push(result);
     }
+
     let hash_before = once.map(|_| present_hash(keys));
     if let Err(limit) = write_all(keys, command_texts(request).take(command_count), &mut results) {
         results.retain(|result| !matches!(result, OperationResult::Reply(_)));
         results.append(&mut refusals(&limit, command_count));
     }
+
     if let Some(once) = once {
-        if Some(present_hash(keys)) != hash_before {
-            once.keep(keys, &results);
+        let has_changed = Some(present_hash(keys)) != hash_before;
+        if has_changed || keeps_every_answer {
+            once.keep(keys, &results, has_changed);
         }
         results.push(OperationResult::Reply(FIRST_TIME.to_vec()));
     }
+    results
+}
+
+/// The `count` results of a request that was not applied because of its operation at `index`.
+fn only_at(index: usize, result: OperationResult, count: usize) -> Vec<OperationResult> {
+    let mut results = vec![OperationResult::NotApplied; count];
+    results[index] = result;
     results
 }
 

@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringraft_net::redis::collection::NOT_A_STRING;
 use ringraft_net::redis::commands::Verb;
 use ringraft_net::redis::{ARGUMENTS_MAX, Value, Version, commands, reply};
 use ringraft_net::slots;
@@ -86,7 +87,7 @@ impl StateMachine {
         DryRun {
             machine: self,
             copies,
-            budget: Budget::whole(),
+            budget: Budget::under(CommandRules::Protocol12),
             seen: BTreeMap::new(),
             absolute_ms: BTreeSet::new(),
             script: ScriptEffect::default(),
@@ -129,8 +130,11 @@ impl DryRun<'_> {
         let Some((command, words)) = commands::parse(text) else {
             return Err("ERR unknown command, or wrong number of arguments, in a script");
         };
-        if command.is_about_group() || command.verb == Verb::Watch {
+        if command.is_about_group() || matches!(command.verb, Verb::Watch | Verb::WatchKeys) {
             return Err("ERR This Redis command is not allowed from script");
+        }
+        if command.forges_collection(words.clone()) {
+            return Err(self.note_limit(NOT_A_STRING));
         }
         let value_bytes_max = self.machine.wire_limits.value_bytes_max;
         commands::keys(text).try_for_each(|key| self.touch(key))?;
@@ -229,10 +233,13 @@ impl DryRun<'_> {
         self.script.commands.push(command);
     }
 
-    /// The keys that the present script has changed.
+    /// The keys that the present script has changed, also those that it has created and removed again.
     fn changed(&self) -> impl Iterator<Item = &Vec<u8>> {
         let pre_images = self.script.pre_images.iter();
-        pre_images.filter(|(key, before)| self.copies.version(key) != before.version).map(|(key, _)| key)
+        let is_changed = |key: &[u8], before: &PreImage| {
+            self.copies.version(key) != before.version || self.script.undo.has_replaced(key)
+        };
+        pre_images.filter(move |(key, before)| is_changed(key, before)).map(|(key, _)| key)
     }
 
     /// The bytes of the values that the present script has changed.
@@ -249,7 +256,7 @@ impl DryRun<'_> {
             && self.value_bytes() > script.command_bytes.max(SHORT_VALUES_BYTES)
             && operations <= self.machine.wire_limits.operations_max
             && self.work_bytes + script.work_bytes <= WORK_BYTES_MAX / 2
-            && self.machine.next_command_rules() == CommandRules::Whole
+            && self.machine.next_command_rules() >= CommandRules::Whole
     }
 
     /// What the present script counts against the limits of its user: the keys that it used and changed, and their bytes.
@@ -282,6 +289,11 @@ impl DryRun<'_> {
     /// The command that gives a changed key its present value and expiry time.
     fn write_of(&self, key: &[u8]) -> Operation {
         let Some(Content { value, expires_ms }) = self.copies.item(key).map(|item| item.content()) else {
+            // `DEL` of an absent key is no write, and `WATCH` would miss it. A value that has long expired is one.
+            let came_and_went = self.script.pre_images[key].version == 0;
+            if came_and_went {
+                return Operation::command(&[b"SET", key, b"", b"PXAT", b"1"]);
+            }
             return Operation::command(&[b"DEL", key]);
         };
         let set_with = |option: &[u8], ms: u64| {

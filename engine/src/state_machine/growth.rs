@@ -92,7 +92,7 @@ impl StateMachine {
         let Some((command, mut words)) = commands::parse(text) else { return Growth::Frees };
         let (key, value) = (words.nth(1).unwrap_or_default(), words.next().unwrap_or_default());
         match command.verb {
-            Rename | RenameNx | SMove | LMove | BLMove | RPopLPush | BRPopLPush | Once => Growth::Shifts,
+            Rename | RenameNx | SMove | LMove | BLMove | RPopLPush | BRPopLPush | Once | WatchKeys => Growth::Shifts,
             Expire | ExpireAt | PExpire | PExpireAt | GetEx => Growth::Shifts,
             _ if command.reads() || command.blocks() => Growth::Frees,
             Set if words.next().is_some() => self.growth_by(key, value).max(Growth::Shifts),

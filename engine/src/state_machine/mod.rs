@@ -69,8 +69,7 @@ pub const ACCESS_KEY: &[u8] = b"\0ringraft/access";
 /// A group whose log time differs from the wall clocks stores its [`Offsets`] under this key.
 pub(crate) const AHEAD_KEY: &[u8] = b"\0ringraft/ahead";
 
-/// A group stores under this key the term whose entries follow [`CommandRules::Whole`], or the rules of a later release
-/// (`newer_rules.rs`).
+/// A group stores under this key a term, and the [`CommandRules`] that its entries follow (`newer_rules.rs`).
 pub(crate) const RULES_KEY: &[u8] = b"\0ringraft/rules";
 
 /// The internal keys that are kept when the store is cleared, or when its keys are discarded for lack of memory.
@@ -422,6 +421,11 @@ impl StateMachine {
         content.expires_ms.is_none_or(|expires_ms| expires_ms > unix_ms).then_some(content.value.len())
     }
 
+    /// Whether a key exists, and will not have expired at `unix_ms`.
+    pub(crate) fn has_key_at(&self, key: &[u8], unix_ms: u64) -> bool {
+        self.store.get(key).is_some() && !self.store.is_due_by(key, unix_ms)
+    }
+
     /// Bytes that commands wrote, scanned or returned since the last call: the cost of applying them beyond their own size.
     pub fn take_written_bytes(&mut self) -> usize {
         std::mem::take(&mut self.written_bytes)
@@ -513,8 +517,8 @@ fn execute_one<'a>(store: &'a mut Store, operation: OperationRef<'_>, version: u
             OperationResultRef::ComparedVersion { swapped: true, version: value.map_or(0, |_| version) }
         }
         OperationRef::Check { key, version: expected } => {
-            let version = store.version(key);
-            OperationResultRef::ComparedVersion { swapped: version == expected, version }
+            let (holds, version) = store.check(key, expected);
+            OperationResultRef::ComparedVersion { swapped: holds, version }
         }
         OperationRef::OpenSession { .. }
         | OperationRef::Range { .. }

@@ -26,7 +26,7 @@ pub(super) fn answer_of_repeated_write(once: Option<&Once<'_>>, keys: &Keyspace<
 /// If one of several commands reaches a limit, the commands before it are undone and those after it are skipped.
 #[inline]
 pub(super) fn is_refused_whole(rules: CommandRules, command_count: usize) -> bool {
-    rules == CommandRules::Whole && command_count > 1
+    rules >= CommandRules::Whole && command_count > 1
 }
 
 /// The `writes` of scripts take effect only if every key that they have `seen` still has that version. Another write may

@@ -6,6 +6,7 @@
 //! An expired key is absent, although its `item` stays in the `table` until `expiry` removes it. Keys that are listed
 //! are also kept sorted in `order`. While a snapshot runs (`copy`), an item it has not copied yet is kept aside before it changes.
 
+mod absence;
 mod clear;
 mod copy;
 mod defragment;
@@ -111,6 +112,8 @@ pub(super) struct Store {
     counted: usize,
     /// The number of the cluster's internal keys.
     own_keys: usize,
+    /// How many of those are marks of `absence`.
+    marks: usize,
     /// Number of the latest snapshot, running or not.
     epoch: u32,
     copying: Option<Copying>,
@@ -139,6 +142,7 @@ impl Store {
             items_bytes: 0,
             counted: 0,
             own_keys: 0,
+            marks: 0,
             epoch: 0,
             copying: None,
             order: KeyOrder::default(),
@@ -257,8 +261,12 @@ impl Store {
             self.hash ^= item.hash();
             self.bytes += item.body().len() as u64;
             self.items_bytes += item.memory_bytes();
+            if !had_value {
+                self.end_absence(key);
+            }
             return had_value;
         }
+        self.end_absence(key);
         self.insert(Item::new(key, content, version, self.epoch));
         false
     }
@@ -328,7 +336,10 @@ impl Store {
         self.hash ^= item.hash();
         self.bytes -= item.body().len() as u64;
         self.items_bytes -= item.memory_bytes();
-        self.own_keys -= usize::from(item.key().starts_with(RESERVED));
+        if key.starts_with(RESERVED) {
+            self.own_keys -= 1;
+            self.marks -= usize::from(absence::is_mark(key));
+        }
         Some(item)
     }
 
@@ -352,7 +363,10 @@ impl Store {
         self.hash ^= item.hash();
         self.bytes += item.body().len() as u64;
         self.items_bytes += item.memory_bytes();
-        self.own_keys += usize::from(item.key().starts_with(RESERVED));
+        if item.key().starts_with(RESERVED) {
+            self.own_keys += 1;
+            self.marks += usize::from(absence::is_mark(item.key()));
+        }
         self.table.insert(item);
     }
 

@@ -127,9 +127,9 @@ fn execute_undoable<'a>(
                 OperationResult::ComparedVersion { swapped: true, version: value.map_or(0, |_| version) }
             }
             OperationRef::Check { key, version: expected } => {
-                let version = store.version(key);
-                let result = OperationResult::ComparedVersion { swapped: version == expected, version };
-                if version != expected {
+                let (holds, version) = store.check(key, expected);
+                let result = OperationResult::ComparedVersion { swapped: holds, version };
+                if !holds {
                     return Err(TransactionFailure::Compared { at, result });
                 }
                 result

@@ -16,6 +16,10 @@ const HEADER_BYTES: usize = MARK.len() + 1;
 /// Maximum size of a 32-bit length in LEB128.
 const LENGTH_BYTES_MAX: usize = 5;
 
+/// The error of a command that would store a string which every later command takes for a collection.
+pub const NOT_A_STRING: &str =
+    "ERR not done: a string cannot begin with \\0ringraft/ and h, l, s or z, as collections do: encode the value";
+
 /// The type of a collection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]

@@ -4,6 +4,7 @@
 //! two releases must execute it identically. A new command needs a new peer protocol version, and a leader accepts
 //! it only when all members understand it. A wrong result is corrected before the log, in [`super::respell`].
 
+use super::collection::Kind;
 use super::command::{Strings, Words, strings};
 
 /// Longest wait of a command that blocks, in seconds.
@@ -127,6 +128,7 @@ pub enum Verb {
     Ttl,
     Type,
     Watch,
+    WatchKeys,
     ZAdd,
     ZCard,
     ZCount,
@@ -217,6 +219,20 @@ impl Command {
         let is_exchange = self.verb == Verb::Set && returns_value(words);
         if is_exchange { Class::Exchange } else { self.class }
     }
+
+    /// Whether the command would set a string that is taken for a collection afterwards.
+    ///
+    /// Whoever takes the command from a client refuses it then. Replicas cannot: scripts and writes with a time to live
+    /// put whole collections into the log as `SET`.
+    pub fn forges_collection<'a>(&self, mut words: impl Iterator<Item = &'a [u8]>) -> bool {
+        let is_collection = |value: &[u8]| Kind::of(value).is_some();
+        match self.verb {
+            Verb::Set | Verb::SetNx | Verb::GetSet => words.nth(2).is_some_and(is_collection),
+            Verb::SetEx | Verb::PSetEx => words.nth(3).is_some_and(is_collection),
+            Verb::MSet | Verb::MSetNx => words.skip(2).step_by(2).any(is_collection),
+            _ => false,
+        }
+    }
 }
 
 /// Whether the options of a `SET` reveal anything about the previous value.
@@ -271,8 +287,12 @@ static ONCE: Command = write("once", 5, ONE, Verb::Once);
 /// `FLUSHKEYS` is `FLUSHALL`, but keeps the answers of `ONCE`. It is hidden from Redis clients and scripts.
 pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushKeys);
 
+/// `WATCHKEYS` is `WATCH` for the log. An absent key gets a version too, which it loses if it is ever created. The command
+/// changes no key of a client, so it counts as a read.
+pub static WATCH_KEYS: Command = Command { since: 12, ..read("watchkeys", -2, ALL, Verb::WatchKeys) };
+
 /// The commands that replicas execute, but that Redis clients and scripts do not see. They are written in upper case.
-static HIDDEN: &[&Command] = &[&FLUSH_KEYS];
+static HIDDEN: &[&Command] = &[&FLUSH_KEYS, &WATCH_KEYS];
 
 /// Like [`find`], for a command that a replica executes.
 #[must_use]

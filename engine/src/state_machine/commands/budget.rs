@@ -20,13 +20,16 @@ const FILTER_SPEED: usize = 4;
 /// What it costs to compare one member with a name, in bytes.
 const COMPARISON_BYTES: usize = 2;
 
-/// How a log treats the limits of commands. `group/command_rules.rs` says when it changes from one to the other.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How a log executes commands, from the oldest rules to the newest. `group/command_rules.rs` says when they change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CommandRules {
-    /// A limit refuses the whole request.
-    Whole,
     /// Old format: the rules of the logs up to peer protocol 9 (`budget/old_formats.rs`).
     Protocol9,
+    /// A limit refuses the whole request.
+    Whole,
+    /// Like `Whole`. In addition, `ONCE` keeps the answer of a request that has changed nothing, and neither `APPEND`
+    /// nor `SETRANGE` turns a string into a collection.
+    Protocol12,
 }
 
 /// One kind of work that a command does on a value. Its cost depends on the size of the value.
@@ -73,9 +76,10 @@ pub(in super::super) struct Budget {
 }
 
 impl Budget {
-    pub(in super::super) fn whole() -> Self {
+    /// The budget of a whole request.
+    pub(in super::super) fn under(rules: CommandRules) -> Self {
         Self {
-            rules: CommandRules::Whole,
+            rules,
             spent_bytes: Cell::new(0),
             compared: Cell::new(0),
             used_keys: RefCell::default(),

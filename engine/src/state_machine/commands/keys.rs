@@ -113,7 +113,7 @@ pub(super) fn clear(
         return Err(Failed::syntax());
     }
     // Old format: under the rules of protocol 9, `RULES_KEY` is cleared like any other key.
-    let rules = keys.store.take(RULES_KEY).filter(|_| keys.budget.rules == CommandRules::Whole);
+    let rules = keys.store.take(RULES_KEY).filter(|_| keys.budget.rules >= CommandRules::Whole);
     if keeps_answers {
         keys.store.clear_except(super::once::KEY_PREFIX);
     } else {

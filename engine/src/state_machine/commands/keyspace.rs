@@ -66,6 +66,11 @@ impl UndoLog {
         }
     }
 
+    /// Whether a key was set or removed as a whole.
+    pub(in super::super) fn has_replaced(&self, key: &[u8]) -> bool {
+        self.restored.contains(key)
+    }
+
     /// Takes back all changes.
     pub(in super::super) fn roll_back(&mut self, store: &mut Store) {
         self.restored.clear();
@@ -113,7 +118,10 @@ impl Keyspace<'_> {
             return Err(Failed::too_long());
         }
         if content.expires_ms.is_some_and(|expires_ms| expires_ms <= self.store.now_ms()) {
-            self.delete(key);
+            // An absent key has come and gone. That is also how a script logs such a key (`dry_run.rs`).
+            if !self.delete(key) {
+                self.store.end_absence(key);
+            }
             return Ok(());
         }
         self.view().charge(&[(Work::Set, content.value.len())])?;
@@ -188,7 +196,7 @@ impl Keyspace<'_> {
         self.written_bytes += value.len();
         let Some(recent) = &mut self.recent else { return };
         let is_large = value.len() >= LARGE_BYTES.min(self.value_bytes_max / 4) && Kind::of(value).is_some();
-        if is_large && self.budget.rules == CommandRules::Whole {
+        if is_large && self.budget.rules >= CommandRules::Whole {
             self.unrecorded.insert(key.into());
         } else {
             self.unrecorded.remove(key);

@@ -73,10 +73,21 @@ impl Failed {
 pub(super) fn write(keys: &mut Keyspace<'_>, text: &[u8], out: &mut Vec<u8>) -> Result<(), LimitReached> {
     let start = out.len();
     let done = with_command(text, |command, words| match command.reads() {
+        true if command.verb == Verb::WatchKeys => watch_keys(keys, words, out),
         true => read_words(keys.view(), command, words, out),
         false => write_words(keys, command, words, out),
     });
     fail(done, start, out)
+}
+
+/// `WATCHKEYS key ...` replies with the version of each key (`store/absence.rs`).
+fn watch_keys(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Vec<u8>) -> Result<(), Failed> {
+    let start = out.len();
+    reply::array(out, words.len() - 1);
+    for key in words.from(1) {
+        reply::integer(out, keys.store.watch(key, keys.version).cast_signed());
+    }
+    check_length(keys.view(), start, out)
 }
 
 /// Checks the size of a reply. The reply to a logged command is stored and must fit in a snapshot.
@@ -136,6 +147,7 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
             words.from(1).for_each(|key| reply::integer(out, view.store.version(key).cast_signed()));
             Ok(())
         }
+        Verb::WatchKeys => Err(Failed::new("ERR unknown command")), // it works only in the log
         Verb::DbSize => integer(view.store.user_keys() as i64, out),
         Verb::Scan => keys::scan(view, words, out),
         Verb::Keys => keys::matching(view, words.get(1).unwrap_or_default(), out),

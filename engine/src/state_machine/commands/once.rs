@@ -5,12 +5,19 @@
 //!   INCR a, ONCE a name mark ms     the first time   ──▶ 7, nothing     the answer is kept under the name for `ms`
 //!                                   again            ──▶ -, [version, mark, 7]     nothing is done
 //! ```
-//! Invariants: a request that changed something is not done again while its answer is kept; a kept answer expires by
-//! the time of the log and has the same size limit as any value. If nothing has changed there is nothing to keep, and
-//! the same request may succeed later. All of this is part of the log's format. The client defines the meaning of
-//! `mark`; ours uses it to distinguish requests.
+//!
+//! | the first request | what is kept behind its version and mark |
+//! |---|---|
+//! | ran its commands | their replies, each as a string |
+//! | ran them, and the replies are too long | nothing if it has changed a key, else one null |
+//! | failed at a check | two integers: the position of that check, and the version that it found |
+//!
+//! Invariants: a request is not done again while its answer is kept; a kept answer expires by the time of the log and
+//! has the same size limit as any value. Under the rules before protocol 12, a request that has changed nothing leaves
+//! no answer. All of this is part of the log's format. The client defines the meaning of `mark`; ours uses it to
+//! distinguish requests.
 
-use ringraft_net::redis::{reply, strings};
+use ringraft_net::redis::{Version, reply, strings};
 use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult};
 
 use super::{Content, Keyspace, numbers};
@@ -49,29 +56,50 @@ impl<'a> Once<'a> {
         Some(Self { key: [KEY_PREFIX, name].concat(), mark, wait_ms })
     }
 
-    /// Keeps the answer.
-    pub(in super::super) fn keep(&self, keys: &mut Keyspace<'_>, results: &[OperationResult]) {
+    /// Keeps the answer of a request whose checks have held.
+    pub(in super::super) fn keep(&self, keys: &mut Keyspace<'_>, results: &[OperationResult], has_changed: bool) {
         let replies = results.iter().filter_map(|result| match result {
             OperationResult::Reply(reply) => Some(&reply[..]),
             _ => None,
         });
-        let mut value = self.answer(keys.version, replies);
-        if value.len() > KEPT_BYTES_MAX.min(keys.value_bytes_max) {
-            value = self.answer(keys.version, std::iter::empty());
+        let mut answer = self.begin_answer(keys.version, replies.clone().count());
+        for text in replies {
+            reply::bulk(&mut answer, text);
         }
-        keys.written_bytes += value.len();
-        keys.store.count_work(value.len());
-        let expires_ms = Some(keys.store.now_ms().saturating_add(self.wait_ms));
-        keys.store.set(&self.key, Content { value: &value, expires_ms }, keys.version);
+
+        // Without the replies, the client still has to learn whether its conditional write has taken effect.
+        if answer.len() > KEPT_BYTES_MAX.min(keys.value_bytes_max) {
+            answer = self.begin_answer(keys.version, usize::from(!has_changed));
+            if !has_changed {
+                reply::null(&mut answer, Version::Three);
+            }
+        }
+        self.store(keys, &answer);
     }
 
-    fn answer<'b>(&self, version: u64, replies: impl Iterator<Item = &'b [u8]> + Clone) -> Vec<u8> {
+    /// Keeps the answer of a request whose check at `position` has found another version.
+    pub(in super::super) fn keep_failed_check(&self, keys: &mut Keyspace<'_>, position: usize, found: u64) {
+        let mut answer = self.begin_answer(keys.version, 2);
+        reply::integer(&mut answer, position as i64);
+        reply::integer(&mut answer, found.cast_signed());
+        self.store(keys, &answer);
+    }
+
+    /// The beginning of an answer, which `more` elements must follow.
+    fn begin_answer(&self, version: u64, more: usize) -> Vec<u8> {
         let mut out = Vec::new();
-        reply::array(&mut out, 2 + replies.clone().count());
+        reply::array(&mut out, 2 + more);
         reply::integer(&mut out, version.cast_signed());
         reply::bulk(&mut out, self.mark);
-        replies.for_each(|reply| reply::bulk(&mut out, reply));
         out
+    }
+
+    fn store(&self, keys: &mut Keyspace<'_>, answer: &[u8]) {
+        keys.written_bytes += answer.len();
+        keys.store.count_work(answer.len());
+
+        let expires_ms = Some(keys.store.now_ms().saturating_add(self.wait_ms));
+        keys.store.set(&self.key, Content { value: answer, expires_ms }, keys.version);
     }
 }
 
@@ -121,7 +149,30 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_nothing_may_come_again() {
+    fn what_changed_nothing_is_not_done_later() {
+        for line in ["LPOP a", "DEL a", "SET a y XX", "RENAME a b", "SETRANGE a 999 x"] {
+            let mut group = Group::of_protocol_12();
+            let (first, _) = send(&mut group, "n", &[line]);
+            let [OperationResult::Reply(first)] = &first[..] else { panic!("{first:?}") };
+            group.run("RPUSH a job");
+
+            let (_, Value::List(kept)) = send(&mut group, "n", &[line]) else { panic!("{line} was done again") };
+            assert_eq!(kept[2..], [Value::Bytes(first.clone())], "{line}");
+            assert_eq!(group.run("LLEN a"), Value::Integer(1), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_long_answer_still_says_that_nothing_has_changed() {
+        let mut group = Group::of_protocol_12();
+        group.put(b"a", vec![b'x'; 90]);
+        send(&mut group, "n", &["SET a y NX GET"]);
+        let (_, Value::List(kept)) = send(&mut group, "n", &["SET a y NX GET"]) else { panic!("nothing was kept") };
+        assert_eq!(kept[2..], [Value::Null]);
+    }
+
+    #[test]
+    fn under_older_rules_what_changed_nothing_may_come_again() {
         let mut group = Group::new();
         group.run("SET a x");
         for line in ["INCR a", "GET a", "SET a y IFEQ z GET", "DEL b"] {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::redis::collection::{Kind, NOT_A_STRING};
 use ringraft_net::redis::commands::{Command, Verb};
 use ringraft_net::redis::{Version, Words, reply};
 
 use super::budget::Work;
 use super::expiry::Expiry;
-use super::{Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
+use super::{CommandRules, Content, Failed, Keyspace, KeyspaceView, bulk_or_null, integer, numbers, ok};
 
 /// The condition under which a `SET` takes effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -133,8 +134,7 @@ pub(super) fn append(keys: &mut Keyspace<'_>, key: &[u8], more: &[u8], out: &mut
     let current = keys.view().content(key)?;
     let value = [current.map_or(&b""[..], |content| content.value), more].concat();
     let expires_ms = current.and_then(|content| content.expires_ms);
-    keys.set(key, Content { value: &value, expires_ms })?;
-    integer(value.len() as i64, out)
+    set_changed_string(keys, key, Content { value: &value, expires_ms }, out)
 }
 
 /// `SETRANGE key offset value`: any gap before the offset is filled with zeros.
@@ -151,8 +151,23 @@ pub(super) fn overwrite(keys: &mut Keyspace<'_>, words: &Words<'_>, out: &mut Ve
     let mut value = value.to_vec();
     value.resize(value.len().max(end), 0);
     value[offset..end].copy_from_slice(part);
-    keys.set(key, Content { value: &value, expires_ms })?;
-    integer(value.len() as i64, out)
+    set_changed_string(keys, key, Content { value: &value, expires_ms }, out)
+}
+
+/// Sets a string of which a command has changed a part, and replies with its length.
+fn set_changed_string(
+    keys: &mut Keyspace<'_>,
+    key: &[u8],
+    content: Content<'_>,
+    out: &mut Vec<u8>,
+) -> Result<(), Failed> {
+    // Only here is the whole string known. The commands that carry all of it are refused before the log.
+    if Kind::of(content.value).is_some() && keys.budget.rules >= CommandRules::Protocol12 {
+        return Err(Failed::limit(NOT_A_STRING));
+    }
+
+    keys.set(key, content)?;
+    integer(content.value.len() as i64, out)
 }
 
 /// `GETRANGE key start end`: both bounds are inclusive, and negative ones count from the end.

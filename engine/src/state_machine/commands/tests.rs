@@ -26,6 +26,13 @@ impl Group {
         group
     }
 
+    /// A group whose commands follow the rules of protocol 12.
+    pub(super) fn of_protocol_12() -> Self {
+        let mut group = Self::new();
+        group.put(super::super::RULES_KEY, CommandRules::Protocol12.stored_for(1));
+        group
+    }
+
     pub(super) fn apply(&mut self, operations: Vec<Operation>) -> Outcome {
         let (mut archive, mut payload, mut answered) = (Vec::new(), Vec::new(), None);
         Request { operations, ..Request::default() }.append_to(&mut archive);
@@ -438,4 +445,20 @@ fn due_keys_are_removed_by_a_bounded_number_of_bytes() {
         left.push(machine.expiring_count());
     }
     assert_eq!(left, [4, 0]);
+}
+
+#[test]
+fn a_string_becomes_a_collection_only_in_old_logs() {
+    for change in ["APPEND a h", "SETRANGE a 10 h"] {
+        for (mut group, kind) in [(Group::new(), "hash"), (Group::of_protocol_12(), "string")] {
+            group.put(b"a", b"\0ringraft/".to_vec());
+            let is_refused = matches!(group.run(change), Value::Error(_));
+            assert_eq!((shown(&group.run("TYPE a")).as_str(), is_refused), (kind, kind == "string"), "{change}");
+        }
+    }
+}
+
+#[test]
+fn the_value_that_begins_the_rules_of_protocol_12_is_golden() {
+    assert_eq!(CommandRules::Protocol12.stored_for(7), [7, 0, 0, 0, 0, 0, 0, 0, 12, 0, b'0', b'.', b'2', b'.', b'0']);
 }

@@ -74,6 +74,7 @@ impl Store {
         let bytes = if self.counted > 0 { 0 } else { self.data_bytes() + indexes.memory_bytes() };
         let table = std::mem::replace(&mut self.table, Table::new());
         self.own_keys = 0;
+        self.marks = 0;
         Remains { table, order: std::mem::take(&mut self.order), due: std::mem::take(&mut self.due), indexes, bytes }
     }
 
@@ -103,7 +104,8 @@ impl Store {
     /// Like `clear`, but also keeps the internal expiring keys that start with `dir`. If there are any, it scans the
     /// expiring keys until it has found them all.
     pub(in super::super) fn clear_except(&mut self, dir: &[u8]) {
-        let count_max = self.own_keys - LASTING_KEYS.into_iter().filter(|key| self.get(key).is_some()).count();
+        let lasting = LASTING_KEYS.into_iter().filter(|key| self.get(key).is_some()).count();
+        let count_max = self.own_keys - lasting - self.marks;
         let keys = self.due.keys.iter().map(|(_, key)| key).filter(|key| key.starts_with(dir));
         let keys: Vec<Box<[u8]>> = keys.take(count_max).cloned().collect();
         let kept: Vec<Item> = keys.iter().filter_map(|key| self.take(key)).collect();

@@ -17,11 +17,7 @@ impl Budget {
     /// `entry_bytes` so far, takes no more commands.
     pub(in crate::state_machine) fn protocol_9(set_bytes_max: usize, entry_bytes: usize) -> Option<Self> {
         let set_bytes_left = Cell::new(set_bytes_max);
-        (entry_bytes <= ENTRY_BYTES_MAX).then(|| Self {
-            rules: CommandRules::Protocol9,
-            set_bytes_left,
-            ..Self::whole()
-        })
+        (entry_bytes <= ENTRY_BYTES_MAX).then(|| Self { set_bytes_left, ..Self::under(CommandRules::Protocol9) })
     }
 
     pub(super) fn charge_as_protocol_9(&self, steps: &[(Work<'_>, usize)]) -> Result<(), Failed> {

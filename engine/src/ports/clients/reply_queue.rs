@@ -414,7 +414,10 @@ impl ReplyQueue {
         let OpenRequest { path, slot, answer, then, .. } = request;
         let slot = slot.unwrap_or_default();
         // A read can be repeated, unless it might then see a later write.
-        let is_repeatable = matches!(outcome, OutcomeRef::OutcomeUnknown) && self.counts_of(request.group).writes == 0;
+        // A `WATCH` that goes through the log counts among the writes, but is such a read.
+        let own_writes = usize::from(then == Then::Watch && request.class != Class::Read);
+        let is_repeatable =
+            matches!(outcome, OutcomeRef::OutcomeUnknown) && self.counts_of(request.group).writes == own_writes;
         let outcome =
             if is_repeatable { &OutcomeRef::NotLeader { group: request.group, leader: None } } else { outcome };
         let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));

@@ -1,17 +1,19 @@
 //! Commands on all keys of this address: `SCAN`, `KEYS`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL`.
 //!
 //! Clients send these to each master that they know. Their list may be outdated after a leader change, and these
-//! commands get no `MOVED`. So an address reports more keys than it leads:
+//! commands get no `MOVED`. A listing may name a key twice, so it covers more keys than the address leads. A count and a
+//! flush cannot do that:
 //!
-//! | this address | `SCAN`, `KEYS`, `RANDOMKEY` | `DBSIZE` |
+//! | this address | `SCAN`, `KEYS`, `RANDOMKEY` | `DBSIZE`, `FLUSHALL` |
 //! |---|---|---|
-//! | leads nothing | all groups that it has a replica of | the same |
+//! | leads nothing | all groups that it has a replica of | are refused |
 //! | leads some groups | those, and others with no leader or a recent leader change | those that it leads |
 //!
+//! Where the client could still miss a group (`masters.rs`), the command is refused with [`MASTERS_CHANGED`].
 //! A pattern that begins with a whole tag, such as `{user:7}*`, is matched in the group of that tag alone.
 //! While a group here has no leader, all these commands wait for one or answer `TRYAGAIN`.
-//! Invariant: a scan of all masters that a client knew within [`RECENT_US`] finds every key that exists throughout the
-//! scan. It may find some twice, as with Redis.
+//! Invariant: a client asks all masters that it knew within [`RECENT_US`], and none refuses. Then a scan has found every
+//! key that existed throughout, perhaps twice, as with Redis, and a flush has removed every key that existed before.
 
 use std::ops::Range;
 
@@ -24,14 +26,21 @@ use ringraft_raft::GroupId;
 
 use super::connection::{Connection, Next};
 use super::data::{DataRequest, Destination};
+use super::masters::{MasterHistory, RECENT_US, recent_tick};
 use super::port::RedisPort;
 use crate::group::Group;
 use crate::ports::clients::{Merge, Path, ScanCursor, Then};
 
-/// For this long after a leader change, all replicas of a group report its keys.
-const RECENT_US: u64 = 300_000_000;
+/// Cluster clients fetch the masters again after `CLUSTERDOWN`. After `TRYAGAIN` they would ask the same ones.
+const MASTERS_CHANGED: &str = "CLUSTERDOWN not done: the masters have changed, and this command might miss keys: send \
+                               CLUSTER SLOTS on this connection, and then the command to each master";
 
-pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<'_>) -> Next {
+pub(super) fn ask(
+    client: &mut Connection<'_>,
+    command: &Command,
+    words: &Words<'_>,
+    masters: &mut MasterHistory,
+) -> Next {
     if !client.queue.is_idle() {
         return Next::Waits;
     }
@@ -44,6 +53,26 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     let mut groups = groups_of(command.verb, shard);
     let covers_any = !groups.is_empty();
     groups.retain(|group| matching.contains(&group.id().0));
+
+    // Without all leaders, nobody can tell which masters a client should know.
+    let is_about_led = matches!(command.verb, Verb::DbSize | Verb::FlushAll);
+    if is_about_led && shard.groups.ids().any(|group| shard.reachable_leader(group).is_none()) {
+        return client.refuse("TRYAGAIN some keys have no leader at the moment");
+    }
+
+    masters.observe(shard);
+    let may_miss = match command.verb {
+        Verb::DbSize | Verb::FlushAll => covers_any && may_miss_master(client, masters),
+        Verb::Keys => may_miss_lost_group(client, masters, &groups, &matching),
+        Verb::Scan if words.get(1) == Some(b"0") => may_miss_lost_group(client, masters, &groups, &matching),
+        _ => false,
+    };
+    if may_miss {
+        // The client has been warned of the older changes, and may have fetched the masters over another connection.
+        client.session.masters_of_tick = client.session.masters_of_tick.max(recent_tick(shard));
+        return client.refuse(MASTERS_CHANGED);
+    }
+
     if covers_any && command.verb == Verb::Scan {
         return scan(client, &groups, &matching, words);
     }
@@ -52,10 +81,6 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     }
 
     let keys: usize = groups.iter().map(|group| group.state.machine().key_count()).sum();
-    let is_about_led = matches!(command.verb, Verb::DbSize | Verb::FlushAll);
-    if is_about_led && shard.groups.iter().any(|group| shard.reachable_leader(group.id()).is_none()) {
-        return client.refuse("TRYAGAIN some keys have no leader at the moment");
-    }
     let Some(last) = groups.last().map(|group| group.id()) else {
         return client.refuse("READONLY this address leads no keys: send the command to a master");
     };
@@ -81,6 +106,36 @@ pub(super) fn ask(client: &mut Connection<'_>, command: &Command, words: &Words<
     Next::Taken
 }
 
+/// Whether a client that asks each of its masters for the groups that it leads may leave a group out.
+fn may_miss_master(client: &Connection<'_>, masters: &MasterHistory) -> bool {
+    let shard = &client.shard;
+    let known_tick = client.session.masters_of_tick;
+
+    // A client asks one master after the other. A group that has just left may have gone to one that has already replied.
+    let asking_since = known_tick.max(shard.ticks.saturating_sub(shard.leader_wait_ticks()));
+    let has_just_lost = masters.lost_since(asking_since, shard).next().is_some();
+
+    has_just_lost || masters.has_grown_since(known_tick)
+}
+
+/// Whether a listing of the `covered` groups lacks a group among `matching` that a client may expect here, because it does
+/// not know the present leader. The replica here may be gone, or the change may be longer ago than [`RECENT_US`].
+fn may_miss_lost_group(
+    client: &Connection<'_>,
+    masters: &MasterHistory,
+    covered: &[&Group],
+    matching: &Range<u32>,
+) -> bool {
+    let shard = &client.shard;
+    let known_tick = client.session.masters_of_tick;
+
+    let is_covered = |group: GroupId| covered.binary_search_by_key(&group, |replica| replica.id()).is_ok();
+    let knows_leader =
+        |group| shard.reachable_leader(group).is_some_and(|leader| !masters.was_missing_since(leader, known_tick));
+    let mut lost = masters.lost_since(known_tick, shard);
+    lost.any(|group| matching.contains(&group.0) && !is_covered(group) && !knows_leader(group))
+}
+
 /// The groups of the cluster that can hold a key which matches the command's pattern. Without a pattern they are all.
 fn matching_groups(client: &Connection<'_>, words: &Words<'_>) -> Range<u32> {
     let groups = client.shard.settings.groups;
@@ -104,8 +159,7 @@ fn groups_of<'a>(verb: Verb, shard: &RedisPort<'a>) -> Vec<&'a Group> {
     let leads_any = shard.leads_any();
     let is_included = |group: &&Group| match verb {
         _ if group.is_leader() => true,
-        Verb::FlushAll => false,
-        Verb::DbSize => !leads_any,
+        Verb::DbSize | Verb::FlushAll => false,
         _ if !leads_any || shard.reachable_leader(group.id()).is_none() => true,
         _ => group.stats.leader_changed_since(shard.now.clock_us.saturating_sub(RECENT_US)),
     };

@@ -23,6 +23,7 @@ mod cluster;
 mod connection;
 mod data;
 mod groups;
+mod masters;
 mod port;
 mod redirects;
 mod script_runs;
@@ -35,10 +36,12 @@ mod time;
 mod transaction;
 
 use ringraft_net::buffer::ReceiveBuffer;
+use ringraft_net::redis::collection::NOT_A_STRING;
 use ringraft_net::redis::{self, Arguments, CommandError, Read, Words, read_inline, respell};
 
 use self::blocking::BlockedClients;
 use self::connection::{Connection, Next};
+use self::masters::MasterHistory;
 pub(super) use self::port::{RedisAction, RedisPort};
 use self::redirects::Redirects;
 use self::script_runs::ScriptRunner;
@@ -73,6 +76,7 @@ struct Commands {
     cache: ScriptCache,
     scripts: ScriptRunner,
     blocked: BlockedClients,
+    masters: MasterHistory,
 }
 
 impl Redis {
@@ -87,8 +91,8 @@ impl Redis {
         let Some(mut queue) = shard.clients.take_queue(id) else { return (RequestBatch::default(), Ok(())) };
         queue.end_failure(shard.ticks);
         queue.note_unread(received.filled().len());
-        let (session, batch) = (self.sessions.of(id), RequestBatch::default());
-        let mut client = Connection { id, session, queue, shard, batch };
+        let session = self.sessions.of(id, || masters::recent_tick(&shard));
+        let mut client = Connection { id, session, queue, shard, batch: RequestBatch::default() };
         let resume = self.commands.run_all(&mut client, received, &mut self.arguments);
         client.queue.resume = *resume.as_ref().unwrap_or(&Resume::AtOnce);
         client.shard.clients.put_queue(id, client.queue);
@@ -108,9 +112,10 @@ impl Redis {
         actions
     }
 
-    /// Forgets closed connections, and retries or ends blocking commands.
+    /// Forgets closed connections, notes the masters, and retries or ends blocking commands.
     pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         self.sessions.forget_closed(shard.clients);
+        self.commands.masters.observe(shard);
         self.commands.scripts.tick(shard);
         self.commands.blocked.tick(shard)
     }
@@ -211,9 +216,12 @@ impl Commands {
         let is_queued = client.session.transaction.is_some();
         match command.action {
             CommandAction::Transaction(step) => transaction::control(client, step, words),
+            CommandAction::Keys(command) if command.forges_collection(words.from(0)) => client.refuse(NOT_A_STRING),
             CommandAction::Keys(command) if is_queued => transaction::queue(client, command, words),
             CommandAction::Keys(command) if command.blocks() => self.blocked.block(client, command, words),
-            CommandAction::Keys(command) if command.is_about_group() => groups::ask(client, command, words),
+            CommandAction::Keys(command) if command.is_about_group() => {
+                groups::ask(client, command, words, &mut self.masters)
+            }
             CommandAction::Keys(command) => client.ask(&data::ask(command, words), Then::Reply),
             CommandAction::Script(_) if !client.shard.settings.live.runs_scripts => {
                 client.refuse("ERR this node runs no scripts: its setting `scripts` is off")
@@ -224,6 +232,10 @@ impl Commands {
             }
             CommandAction::Here(action) => {
                 let next = self.server.answer(client, action, words, &mut self.cache, self.blocked.len());
+                if action == Here::Cluster && cluster::names_masters(words) && next == Next::Taken {
+                    self.masters.observe(&client.shard);
+                    client.session.masters_of_tick = client.shard.ticks;
+                }
                 if action != Here::Script && matches!(next, Next::Taken | Next::Ends) {
                     self.scripts.note_others(client.shard.now.clock_us);
                 }

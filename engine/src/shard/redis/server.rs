@@ -192,8 +192,8 @@ fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
 fn authenticate(client: &Connection<'_>, words: &Words<'_>) -> Result<(), &'static str> {
     let names = client.shard.clients.names(client.id);
     if names.is_empty() {
-        let has_user = words.len() > 2; // as the user `default` of a Redis server without passwords
-        return has_user.then_some(()).ok_or(
+        // Nothing was checked, so `OK` would let an open node pass for a protected one. Clients know this text of Redis.
+        return Err(
             "ERR AUTH <password> called without any password configured for the default user. Are you sure your \
                  configuration is correct?",
         );

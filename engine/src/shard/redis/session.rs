@@ -5,17 +5,22 @@ use ringraft_raft::GroupId;
 
 use crate::ports::clients::{Clients, ConnectionId, ReplyQueue};
 
+/// A version that no key has.
+const NO_VERSION: u64 = u64::MAX;
+
 /// The sessions of a shard's connections, by slot.
 #[derive(Debug, Default)]
 pub(super) struct Sessions(Vec<Option<(ConnectionId, RedisSession)>>);
 
 impl Sessions {
-    /// The session of an open connection. It begins with the first command.
-    pub(super) fn of(&mut self, id: ConnectionId) -> &mut RedisSession {
+    /// The session of an open connection. It begins with the first command, and only then calls `masters_of_tick`.
+    pub(super) fn of(&mut self, id: ConnectionId, masters_of_tick: impl FnOnce() -> u64) -> &mut RedisSession {
         let slot = id.slot as usize;
         self.0.resize_with(self.0.len().max(slot + 1), || None);
         self.0[slot].take_if(|(owner, _)| *owner != id);
-        &mut self.0[slot].get_or_insert_with(|| (id, RedisSession::default())).1
+
+        let begin = || (id, RedisSession { masters_of_tick: masters_of_tick(), ..RedisSession::default() });
+        &mut self.0[slot].get_or_insert_with(begin).1
     }
 
     pub(super) fn forget_closed(&mut self, clients: &Clients) {
@@ -42,13 +47,22 @@ pub(super) struct RedisSession {
     pub(super) watched: Vec<(Vec<u8>, u64)>,
     /// The keys of the latest `WATCH`, whose versions come with its reply.
     pub(super) watching: Vec<Vec<u8>>,
+    /// That `WATCH` gives a version other than 0 to each key that was absent when it arrived.
+    pub(super) marks_absence: bool,
+    /// The client may still rely on masters as they were at this tick of the shard (`masters.rs`).
+    pub(super) masters_of_tick: u64,
 }
 
 impl RedisSession {
     /// Adds the keys of the latest `WATCH` to the watched keys, unless that command failed. Call it only after the
     /// `WATCH` has its reply.
     pub(super) fn settle_watch(&mut self, queue: &mut ReplyQueue) {
-        self.watched.extend(self.watching.drain(..).zip(std::mem::take(&mut queue.watch_versions)));
+        let versions = std::mem::take(&mut queue.watch_versions);
+        for (key, version) in self.watching.drain(..).zip(versions) {
+            // The key was removed while `WATCH` ran. That is a change, and version 0 would hide it and all later ones.
+            let has_changed = version == 0 && self.marks_absence;
+            self.watched.push((key, if has_changed { NO_VERSION } else { version }));
+        }
     }
 
     /// Forgets a transaction and what it watches.

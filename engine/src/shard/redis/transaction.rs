@@ -3,16 +3,20 @@
 //! ```text
 //!   WATCH a ──▶ the version of a        MULTI ──▶ commands are queued      EXEC ──▶ check a, command, command ...
 //! ```
+//! `WATCH` is a read if its keys exist. Otherwise it goes into the log as `WATCHKEYS`, which gives an absent key a version
+//! too (`state_machine/store/absence.rs`).
+//!
 //! Invariant: the queued commands run atomically. None runs if a watched key has changed, or if a command was refused
 //! on arrival. A command that fails during execution returns its error, and the others still run, as in Redis.
 
-use ringraft_net::redis::commands::{Class, Command};
+use ringraft_net::redis::commands::{Class, Command, WATCH_KEYS};
 use ringraft_net::redis::{Answer, Words, reply};
+use ringraft_net::slots;
 use ringraft_net::wire::OperationRef;
 
 use super::connection::{Connection, Next};
 use super::data::DataRequest;
-use super::port::Responder;
+use super::port::{RedisPort, Responder};
 use super::session::Transaction;
 use super::table::TransactionCommand;
 use crate::ports::clients::Then;
@@ -125,6 +129,23 @@ fn watch(client: &mut Connection<'_>, words: &Words<'_>) -> Next {
     if client.session.watched.len() + words.len() - 1 > keys_max {
         return client.refuse(&format!("ERR a client watches at most {keys_max} keys"));
     }
+
+    // While a member runs an older release, an absent key can only be watched as version 0.
+    let marks_absence = client.shard.peers.cluster_protocol.all_understand(WATCH_KEYS.since);
+    client.session.marks_absence = marks_absence;
     client.session.watching.extend(words.from(1).map(<[u8]>::to_vec));
-    client.ask(&DataRequest::verbatim(None, words.text(), Class::Read), Then::Watch)
+
+    if !marks_absence || words.from(1).all(|key| seems_present(&client.shard, key)) {
+        return client.ask(&DataRequest::verbatim(None, words.text(), Class::Read), Then::Watch);
+    }
+
+    let mut logged: Vec<&[u8]> = words.from(0).collect();
+    logged[0] = b"WATCHKEYS";
+    client.ask(&DataRequest::verbatim(None, &reply::command(&logged), Class::Write), Then::Watch)
+}
+
+/// Whether the replica here has a key at this moment. A read may still find it absent a little later.
+fn seems_present(shard: &RedisPort<'_>, key: &[u8]) -> bool {
+    let replica = shard.groups.get(shard.group_of(slots::slot(key)));
+    replica.is_some_and(|replica| replica.state.machine().has_key_at(key, replica.state.clock_ms(shard.now)))
 }

@@ -78,3 +78,36 @@ fn a_read_waits_for_the_first_commit_of_a_new_leader() {
         assert!(replied == ":0" || replied.starts_with("-MOVED"), "{replied}");
     }
 }
+
+#[test]
+fn an_open_node_accepts_no_password() {
+    let (mut cluster, [mut client]) = super::clients_of_leader(|_| {});
+    for line in ["AUTH wrong", "AUTH app wrong", "AUTH default wrong", "HELLO 3 AUTH app wrong"] {
+        let reply = client.ask(&mut cluster, line);
+        assert!(reply.starts_with("-ERR") && reply.contains("without any password configured"), "{line}: {reply}");
+    }
+}
+
+#[test]
+fn no_command_stores_a_string_that_passes_for_a_collection() {
+    let (mut cluster, [mut client]) = super::clients_of_leader(|_| {});
+    for line in [
+        "SET k #",
+        "SET k # NX",
+        "SETNX k #",
+        "GETSET k #",
+        "SETEX k 9 #",
+        "PSETEX k 9000 #",
+        "MSET {k}2 v k #",
+        "MSETNX k #",
+        "APPEND k #",
+        "SETRANGE k 0 #",
+        "EVAL redis.pcall('SET',KEYS[1],ARGV[1]) 1 k #",
+        "EVAL redis.pcall('APPEND',KEYS[1],ARGV[1]) 1 k #",
+    ] {
+        let forged = line.replace('#', "\0ringraft/h\x01a\x01b");
+        let reply = client.answer(&mut cluster, &forged.split(' ').collect::<Vec<_>>());
+        assert!(reply.starts_with('-') && reply.contains("a string cannot begin with"), "{line}: {reply}");
+        assert_eq!(client.answer(&mut cluster, &["DBSIZE"]), ":0", "{line}");
+    }
+}

@@ -7,7 +7,8 @@ fn the_health_check_of_haproxy_finds_the_leader() {
     let (mut cluster, [at_leader]) = clients_of_leader(|_| {});
     let at_follower = Client::new(&mut cluster, at_leader.node % 3 + 1);
     for (mut client, role) in [(at_leader, "role:master"), (at_follower, "role:slave")] {
-        for (line, expected) in [("AUTH user secret\r\n", "+OK"), ("PING\r\n", "+PONG"), ("info replication\r\n", role)]
+        for (line, expected) in
+            [("AUTH user secret\r\n", "-ERR AUTH"), ("PING\r\n", "+PONG"), ("info replication\r\n", role)]
         {
             line.bytes().for_each(|byte| client.send(&mut cluster, &[byte]).expect("it goes on"));
             assert!(client.replied().contains(expected), "{line}");

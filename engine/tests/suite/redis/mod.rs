@@ -1,6 +1,8 @@
 //! Redis clients: pipelined commands get the same replies as commands sent one at a time.
 
+mod absent_keys;
 mod blocking;
+mod changed_masters;
 mod clocks;
 mod costs;
 mod errors;

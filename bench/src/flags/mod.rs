@@ -292,8 +292,8 @@ pub struct BenchArgs {
     #[arg(long, value_name = "SYSTEM", default_value = "ringraft", help_heading = "Systems")]
     pub target: TargetName,
 
-    /// The protocol to use with ringraft. For http, set http_proxy on the nodes, so that followers pass writes on to
-    /// the leader
+    /// The protocol to use with ringraft. For http, followers must pass writes on to the leader, so http_proxy must not
+    /// be off
     #[arg(long, value_name = "PROTOCOL", default_value = "native", help_heading = "Systems")]
     pub protocol: Protocol,
 

@@ -654,7 +654,7 @@ impl<'a> SystemRounds<'a> {
         report.warnings.extend(ringraft_net::status_report::caveat_lines(caveats));
 
         if report.protocol == "http" && report.errors_by_kind.contains_key("not_leader") {
-            let advice = "followers redirect writes, which counts as an error: set http_proxy on the nodes";
+            let advice = "followers redirect writes, which counts as an error: set http_proxy to auto or on";
             report.warnings.push(advice.to_owned());
         }
     }

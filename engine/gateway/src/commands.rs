@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use ringraft_client::Ttl;
+use ringraft_net::redis::collection::NOT_A_STRING;
 use ringraft_net::redis::commands;
-use ringraft_net::wire::Operation;
+use ringraft_net::wire::{Operation, OperationResult};
 
-use crate::errors::Failure;
+use crate::errors::{Code, Failure};
 
 /// Maximum bytes of a command name quoted in an error.
 const SHOWN_BYTES_MAX: usize = 64;
@@ -27,6 +28,7 @@ pub(crate) fn command(position: usize, words: &[Vec<u8>]) -> Result<Operation, F
             refuse("commands on all keys are not supported here: list the keys instead")
         }
         Some(command) if !command.takes(words.len()) => refuse("wrong number of arguments"),
+        Some(command) if command.forges_collection(words.iter().map(Vec::as_slice)) => refuse(NOT_A_STRING),
         Some(_) => Ok(Operation::command(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())),
     }
 }
@@ -36,6 +38,37 @@ pub(crate) fn writes(operation: &Operation) -> bool {
     match operation {
         Operation::Command { text, .. } => commands::parse(text).is_some_and(|(command, _)| !command.reads()),
         _ => false,
+    }
+}
+
+/// How many commands of a request have succeeded.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Success {
+    All,
+    Some,
+    /// Each has failed by itself, or a limit has refused them together. So nothing was done.
+    None(Failure),
+}
+
+impl Success {
+    /// Judges the results of a request whose checks have held.
+    pub(crate) fn of(results: &[OperationResult]) -> Self {
+        let mut first_error = None;
+        let mut has_success = false;
+        for result in results {
+            match result {
+                OperationResult::ComparedVersion { .. } => {}
+                OperationResult::Reply(reply) if reply.starts_with(b"-") => first_error = first_error.or(Some(reply)),
+                _ => has_success = true,
+            }
+        }
+
+        let Some(error) = first_error else { return Self::All };
+        if has_success {
+            return Self::Some;
+        }
+        let error = String::from_utf8_lossy(&error[1..]);
+        Self::None(Failure::new(Code::CommandFailed, format!("no command was done: {}", error.trim_end())))
     }
 }
 

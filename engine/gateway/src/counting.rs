@@ -42,9 +42,8 @@ impl CountedRequest {
     pub(crate) fn answered(mut self, response: &Response) {
         let code = response.headers().get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
         self.end = match (code, response.status().as_u16()) {
-            (Some(Code::Ok | Code::NotFound | Code::FailedPrecondition), _) | (None, 200..300 | 304 | 404 | 412) => {
-                RequestEnd::Done
-            }
+            (Some(Code::Ok | Code::NotFound | Code::FailedPrecondition), _)
+            | (None, 200..300 | 304 | 404 | 412 | 422) => RequestEnd::Done,
             (Some(Code::InvalidArgument | Code::Unauthenticated | Code::PermissionDenied | Code::Unimplemented), _) => {
                 RequestEnd::Refused
             }

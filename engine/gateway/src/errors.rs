@@ -29,6 +29,8 @@ pub enum Code {
     UnsupportedMediaType,
     /// The version or value is not the expected one.
     PreconditionFailed,
+    /// Every command of the request has failed, so nothing was done.
+    CommandFailed,
     /// This node does not lead the key's group.
     NotLeader,
     /// A bound of the node is reached.
@@ -62,6 +64,7 @@ impl Code {
             Self::RequestTimeout => "request_timeout",
             Self::UnsupportedMediaType => "unsupported_media_type",
             Self::PreconditionFailed => "precondition_failed",
+            Self::CommandFailed => "command_failed",
             Self::NotLeader => "not_leader",
             Self::Overloaded => "overloaded",
             Self::Unavailable => "unavailable",

@@ -45,7 +45,7 @@ mod watching;
 pub use errors::{Code, Failure};
 pub use operator::{AdminAnswer, Operator};
 pub use running::{Addresses, Running, StartError, start};
-pub use settings::{CpuProfile, OwnNode, Profiler, ReplicaChange, Settings, Sources, Telemetry};
+pub use settings::{CpuProfile, Forwarding, OwnNode, Profiler, ReplicaChange, Settings, Sources, Telemetry};
 pub use shared_port::SharedPort;
 pub use state::{GatewayState, WriteRoute};
 pub use view::ClusterView;

@@ -3,8 +3,9 @@
 //! ```text
 //!   the commands of a write, ONCE key user+name mark 1 h ──▶ executed, or the stored reply
 //! ```
-//! Invariants: users never see each other's replies, since the user is part of the name; reusing a name for a different
-//! request is an error. The group stores the replies (`state_machine/commands/once.rs`), so any node can replay them.
+//! Invariants: the first reply is final, also if it says that nothing was changed; users never see each other's replies,
+//! since the user is part of the name; reusing a name for a different request is an error. The group stores the replies
+//! (`state_machine/commands/once.rs`), so any node can replay them.
 
 use std::time::Duration;
 
@@ -24,6 +25,14 @@ const KEPT_MS: &[u8] = b"3600000";
 pub(crate) struct Written {
     pub(crate) answer: Answer<Vec<OperationResult>>,
     pub(crate) is_repeated: bool,
+    /// The first reply was too long to keep, and it is only known that the write has changed no key.
+    pub(crate) is_reply_lost_without_change: bool,
+}
+
+impl Written {
+    fn first_time(answer: Answer<Vec<OperationResult>>) -> Self {
+        Self { answer, is_repeated: false, is_reply_lost_without_change: false }
+    }
 }
 
 impl GatewayState {
@@ -38,7 +47,7 @@ impl GatewayState {
         // Read-only requests are simply executed again; there is nothing to store.
         let Some(name) = name.filter(|_| operations.iter().any(commands::writes)) else {
             let answer = self.ask(&caller, operations, Consistency::Linearizable, 0, timeout).await?;
-            return Ok(Written { answer, is_repeated: false });
+            return Ok(Written::first_time(answer));
         };
         let mark = mark(&operations).to_string();
         let key = operations.iter().find_map(|operation| Some(operation.as_operation_ref().keys().next()?.to_vec()));
@@ -47,10 +56,10 @@ impl GatewayState {
         operations.push(Operation::command(&[b"ONCE", &key, name.as_ref(), mark.as_bytes(), KEPT_MS]));
         let mut answer = self.ask(&caller, operations.clone(), Consistency::Linearizable, 0, timeout).await?;
         let last = answer.value.pop();
-        let Some(OperationResult::Reply(kept)) = last else { return Ok(Written { answer, is_repeated: false }) };
+        let Some(OperationResult::Reply(kept)) = last else { return Ok(Written::first_time(answer)) };
         operations.pop();
         match Value::parse(&kept) {
-            Some(Value::Null) => Ok(Written { answer, is_repeated: false }),
+            Some(Value::Null) => Ok(Written::first_time(answer)),
             Some(Value::List(kept)) => Ok(repeated(&operations, answer.position, kept, mark.as_bytes())?),
             other => Err(Failure::new(Code::Internal, format!("unexpected result from the node: {other:?}")).into()),
         }
@@ -79,14 +88,33 @@ fn repeated(operations: &[Operation], at: Position, kept: Vec<Value>, mark: &[u8
             "this Idempotency-Key was already used for a different request: choose a new one for each request";
         return Err(Failure::bad_request(message));
     }
-    let value = operations.iter().map(|operation| match operation {
+
+    let kept: Vec<Value> = kept.collect();
+    let is_reply_lost_without_change = kept == [Value::Null];
+    let value = kept_results(operations, kept);
+
+    let version = version.cast_unsigned();
+    let position = Position { index: items::index_of_version(version), position: (version & 0xffff) as u32, ..at };
+    Ok(Written { answer: Answer { value, position, term: 0 }, is_repeated: true, is_reply_lost_without_change })
+}
+
+/// The results of the first request, from what the group has `kept` behind its version and mark.
+fn kept_results(operations: &[Operation], kept: Vec<Value>) -> Vec<OperationResult> {
+    if let [Value::Integer(failed_check), Value::Integer(found)] = kept[..] {
+        let mut results = vec![OperationResult::NotApplied; operations.len()];
+        if let Some(result) = results.get_mut(failed_check as usize) {
+            *result = OperationResult::ComparedVersion { swapped: false, version: found.cast_unsigned() };
+        }
+        return results;
+    }
+
+    let mut replies = kept.into_iter();
+    let results = operations.iter().map(|operation| match operation {
         Operation::Check { version, .. } => OperationResult::ComparedVersion { swapped: true, version: *version },
-        _ => match kept.next() {
+        _ => match replies.next() {
             Some(Value::Bytes(reply)) => OperationResult::Reply(reply),
             _ => OperationResult::NotApplied, // applied, but the reply was too long to store
         },
     });
-    let (value, version) = (value.collect(), version.cast_unsigned());
-    let position = Position { index: items::index_of_version(version), position: (version & 0xffff) as u32, ..at };
-    Ok(Written { answer: Answer { value, position, term: 0 }, is_repeated: true })
+    results.collect()
 }

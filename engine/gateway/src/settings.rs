@@ -15,6 +15,18 @@ use ringraft_net::limits::CLIENT_FRAME_BYTES_MAX;
 use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
 use ringraft_net::tls::Tls;
 
+/// Which HTTP writes of one key a follower forwards to the leader. It answers the others with `307`, which many clients
+/// take for a success unless they are told to follow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Forwarding {
+    /// All of them.
+    Always,
+    /// All but `PUT /kv/put` and `POST /kv/del`, whose clients expect the redirect.
+    ExceptVerbs,
+    /// None of them.
+    Never,
+}
+
 /// Addresses and bounds of the gateway of one node.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -38,8 +50,8 @@ pub struct Settings {
     pub shares_port: bool,
     /// The connections are spread over this many threads. Each opens its own connection to every shard that it asks.
     pub threads: NonZero<usize>,
-    /// Whether a follower forwards writes to the leader instead of answering with `307`.
-    pub proxy: bool,
+    /// Which HTTP writes a follower forwards to the leader.
+    pub forwarding: Forwarding,
     /// Maximum open connections across all listeners; further ones wait to be accepted.
     pub connections_max: usize,
     /// Maximum concurrent requests; further ones are refused with `429`.
@@ -82,7 +94,7 @@ impl Default for Settings {
             pprof_address: String::new(),
             shares_port: false,
             threads: NonZero::<usize>::MIN,
-            proxy: false,
+            forwarding: Forwarding::ExceptVerbs,
             connections_max: 10_000,
             requests_max: 4_096,
             watches_max: 256,

@@ -563,8 +563,7 @@ impl GatewayState {
     pub(crate) fn writes_here(&self, key: &[u8]) -> bool {
         // A caller with a token is never redirected, because clients drop their token when they follow a redirect to
         // another address.
-        self.inner.shared.settings.proxy
-            || matches!(&self.who, Who::Client(names) if names.are_of_token())
+        matches!(&self.who, Who::Client(names) if names.are_of_token())
             || self.inner.shared.views.cached().is_some_and(|view| self.route_in(&view, key) == WriteRoute::Here)
     }
 

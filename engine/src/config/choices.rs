@@ -1,6 +1,6 @@
-//! The words of the settings `io_backend` and `placement`.
+//! The words of the settings `io_backend`, `http_proxy` and `placement`.
 
-use super::values::SettingText;
+use super::values::{SettingText, Switch};
 use crate::topology::Placement;
 
 /// How the shards do network and file I/O.
@@ -25,6 +25,36 @@ impl SettingText for IoBackend {
             Self::Auto => "auto",
             Self::IoUring => "io_uring",
             Self::Epoll => "epoll",
+        })
+    }
+}
+
+/// Which HTTP writes a follower forwards to the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HttpProxy {
+    /// All but those to `/kv/put` and `/kv/del`.
+    Auto,
+    /// All.
+    On,
+    /// None that it can redirect.
+    Off,
+}
+
+impl SettingText for HttpProxy {
+    fn read(text: &str) -> Result<Self, String> {
+        match Switch::read(text) {
+            Ok(Switch::On) => Ok(Self::On),
+            Ok(Switch::Off) => Ok(Self::Off),
+            Err(_) if text == "auto" => Ok(Self::Auto),
+            Err(_) => Err(String::from("it is not `auto`, `on` or `off`")),
+        }
+    }
+
+    fn show(&self) -> String {
+        String::from(match self {
+            Self::Auto => "auto",
+            Self::On => "on",
+            Self::Off => "off",
         })
     }
 }

@@ -28,7 +28,7 @@ mod yaml;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-pub use choices::IoBackend;
+pub use choices::{HttpProxy, IoBackend};
 pub use declare::{GivenSettings, SettingInfo};
 use declare::{help_of_text, help_text, is_reloaded, is_shared, settings, shared_note};
 pub use file::{Format, complete_file, default_file};
@@ -277,8 +277,8 @@ settings! {
         /// operators reach this address. Empty: none.
         pprof_address: Option<Address> = "", "host:port or empty", "RINGRAFT_PPROF_ADDRESS", own;
         /// What a follower does with an HTTP write. on: it forwards the write to the leader. off: it returns 307 and
-        /// names the leader.
-        http_proxy: Switch = "off", "off or on", "RINGRAFT_HTTP_PROXY", own;
+        /// names the leader. auto: it returns 307 for /kv/put and /kv/del, and forwards all other writes.
+        http_proxy: HttpProxy = "auto", "auto, off or on", "RINGRAFT_HTTP_PROXY", own;
         /// Whether to send traces of requests and of role changes to a collector, with OTLP over gRPC.
         tracing_enabled: Switch = "off", "off or on", "RINGRAFT_TRACING_ENABLED", own;
         /// Address of the trace collector; http:// may precede it. TLS is not supported.

@@ -364,3 +364,23 @@ fn loads_of_every_protocol_are_answered_and_verified() {
         assert!(report["put"].is_object() && report["get"].is_object(), "values were read and verified: {report}");
     }
 }
+
+#[test]
+fn a_call_fails_if_none_of_its_commands_was_done() {
+    use ringraft_gateway::grpc::proto::kv::{Command, ExecuteRequest};
+
+    let cluster = start(1);
+    block_on(async {
+        let mut client = kv(&cluster, 1);
+        let request = |lines: [&str; 2]| {
+            let commands = lines.map(|line| Command { words: line.split(' ').map(Into::into).collect() });
+            ExecuteRequest { checks: Vec::new(), commands: commands.into() }
+        };
+
+        let refused = client.execute(request(["SET k x", "SETRANGE k 2000000 x"])).await.expect_err("a limit");
+        assert!(refused.code() == Code::FailedPrecondition && refused.message().contains("EXECABORT"), "{refused}");
+
+        let partly = client.execute(request(["SET k x", "INCR k"])).await.expect("one command was done");
+        assert!(partly.into_inner().applied);
+    });
+}

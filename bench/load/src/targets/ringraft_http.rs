@@ -1,7 +1,7 @@
 //! ringraft over HTTP: `PUT` and `GET` of `/kv/{key}` at the nodes' gateways, with raw bodies and keep-alive.
 //!
-//! Connections are spread round robin over all nodes and never follow redirects. The nodes must forward writes
-//! (`http_proxy`); otherwise followers answer `307`, which counts as an error.
+//! Connections are spread round robin over all nodes and never follow redirects. The nodes must forward writes,
+//! as they do by default. With `http_proxy = off` followers answer `307`, which counts as an error.
 //! A compare-and-set and a scan have no raw form: their values travel in JSON, as base64.
 
 use std::io::Write as _;

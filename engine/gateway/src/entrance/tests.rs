@@ -36,7 +36,10 @@ fn whoever_is_answered_early_can_write_to_the_end() {
     run(async {
         let fake = Fake::start().await;
         fake.script().leader = OTHER;
-        let state = fake.state(|settings| settings.body_bytes_max = 1 << 20);
+        let state = fake.state(|settings| {
+            settings.body_bytes_max = 1 << 20;
+            settings.forwarding = crate::Forwarding::Never;
+        });
         assert!(state.view_now().await.is_some());
         let (address, _stop) = serve_clients(&state).await;
         let raw = "Content-Type: text/plain";
@@ -106,7 +109,7 @@ async fn outcome(
     (method, path, body): (&str, &str, &'static [u8]),
 ) -> String {
     let fake = Fake::start().await;
-    let settings = Settings { requests_max, proxy: true, ..fake.state(|_| {}).settings().clone() };
+    let settings = Settings { requests_max, ..fake.state(|_| {}).settings().clone() };
     let options = Options { endpoints: vec![fake.address], ..Options::default() };
     let sources = Sources { access: Arc::new(|| Arc::new(Access::read(USERS, [7; 16]))), ..Sources::default() };
     let state = GatewayState::new(settings.clone(), sources, Client::start(options).unwrap());

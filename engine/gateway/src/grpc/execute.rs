@@ -8,7 +8,7 @@ use super::call::{CallContext, Freshness, unexpected, version};
 use super::proto::kv::reply::Kind;
 use super::proto::kv::{Check, Command, ExecuteRequest, ExecuteResponse, Replies, Reply};
 use super::status;
-use crate::commands::command;
+use crate::commands::{Success, command};
 
 pub(super) async fn run(
     call: &CallContext,
@@ -28,6 +28,12 @@ pub(super) async fn run(
     if results.iter().any(is_refused) {
         return Ok(ExecuteResponse { position: Some(position), applied: false, replies: Vec::new(), version: 0 });
     }
+
+    // `applied: false` would tell the client to read the keys and try again, which does not help here.
+    if let Success::None(failure) = Success::of(&results) {
+        return Err(status::of(failure));
+    }
+
     let replies = results.iter().filter(|result| !matches!(result, OperationResult::ComparedVersion { .. }));
     let replies = replies.map(|result| match result {
         OperationResult::Reply(reply) => Value::parse(reply).map(reported).ok_or_else(|| unexpected(result)),

@@ -125,7 +125,7 @@ fn grpc_code(code: Code) -> GrpcCode {
         Code::BadRequest | Code::MethodNotAllowed | Code::UnsupportedMediaType => GrpcCode::InvalidArgument,
         Code::NotFound | Code::KeyNotFound => GrpcCode::NotFound,
         Code::TooLarge | Code::Overloaded => GrpcCode::ResourceExhausted,
-        Code::PreconditionFailed | Code::NotAllowed => GrpcCode::FailedPrecondition,
+        Code::PreconditionFailed | Code::CommandFailed | Code::NotAllowed => GrpcCode::FailedPrecondition,
         Code::NotLeader | Code::Unavailable | Code::RequestTimeout => GrpcCode::Unavailable,
         Code::OutcomeUnknown => GrpcCode::Unknown,
         Code::Unauthenticated => GrpcCode::Unauthenticated,

@@ -4,7 +4,8 @@
 //!   {"checks": [{"key": "stock", "version": 65536}], "commands": [["DECRBY", "stock", 3], ["APPEND", "log", "sold;"]]}
 //!   {"results": [39, 5], "version": 458752, "group": 0, "index": 7, "term": 1}
 //! ```
-//! Invariant: if a version check fails, no command is executed and the answer is `412`.
+//! Invariant: `200` means that every command has succeeded. The answer is `207` if only some have, `422` if none has, and
+//! `412` if a version check has failed, so that none was executed.
 
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
@@ -15,12 +16,12 @@ use ringraft_net::wire::{Operation, OperationResult, items};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with, replayed};
+use super::answer::{self, HandlerResult, Stand, insert_bytes, json_with, replayed};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
 use crate::auth::callers::CallerState;
-use crate::commands::{command, writes};
+use crate::commands::{Success, command, writes};
 use crate::errors::{Code, Failure};
 use crate::once::Written;
 
@@ -88,7 +89,7 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
     let operations = body::object_of::<Wanted>(&head.headers, &bytes)?.into_operations()?;
     state.check_operations(&operations)?;
     let once = headers::idempotency_key(&head.headers)?;
-    let Written { answer, is_repeated } = state.write(operations.clone(), once.as_deref(), timeout).await?;
+    let Written { answer, is_repeated, .. } = state.write(operations.clone(), once.as_deref(), timeout).await?;
     let stand = Stand { position: answer.position, term: answer.term };
     let mut body = Map::new();
     stand.insert(&mut body);
@@ -103,19 +104,29 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
         body.insert("version".into(), version.into());
         let failure = Failure::new(Code::PreconditionFailed, "the version of a key is not the expected one");
         body.extend(answer::object(failure.body()));
-        return Ok(stand.mark(json_with(StatusCode::PRECONDITION_FAILED, &Value::Object(body))));
+        return Ok(replayed(stand.mark(json_with(StatusCode::PRECONDITION_FAILED, &Value::Object(body))), is_repeated));
     }
+
     let replies = answer.value.iter().filter_map(|result| match result {
         OperationResult::Reply(reply) => Some(Reply::parse(reply).map_or(Value::Null, reported)),
         OperationResult::NotApplied => Some(json!({ "error": TOO_LONG })),
         _ => None,
     });
     body.insert("results".into(), replies.collect());
-    if operations.iter().any(writes) {
+
+    let status = match Success::of(&answer.value) {
+        Success::All => StatusCode::OK,
+        Success::Some => StatusCode::MULTI_STATUS,
+        Success::None(failure) => {
+            body.extend(answer::object(failure.body()));
+            failure.code.status()
+        }
+    };
+    if status.is_success() && operations.iter().any(writes) {
         let version = items::version_at(answer.position.index, answer.position.position);
         body.insert("version".into(), version.into());
     }
-    Ok(replayed(stand.mark(json_ok(&Value::Object(body))), is_repeated))
+    Ok(replayed(stand.mark(json_with(status, &Value::Object(body))), is_repeated))
 }
 
 /// Converts a reply to JSON. An error reply becomes an object with the message.

@@ -8,8 +8,8 @@
 //! If the body or query has a `key`, the last path segment is a verb. Otherwise `put`, `del` and `get` are ordinary
 //! keys.
 //!
-//! Invariants: a write is answered after it commits, with index and term; a follower answers a write with `307`, unless
-//! the gateway forwards writes.
+//! Invariants: a write is answered after it commits, with index and term; a follower forwards a write, unless
+//! [`Forwarding`] tells it to answer with `307`.
 
 use std::fmt::Write as _;
 use std::future::ready;
@@ -36,6 +36,7 @@ use crate::commands;
 use crate::errors::{Code, Failure};
 use crate::limits::answers::Handling;
 use crate::once::Written;
+use crate::settings::Forwarding;
 use crate::state::{GatewayState, WriteRoute};
 
 /// The path prefix of all routes in this file.
@@ -102,15 +103,33 @@ async fn set(state: &GatewayState, scheme: &str, head: &Parts, body: Body) -> Ha
     let raw = raw_key(uri);
     let may_be_verb = kind == BodyKind::Json && matches!(raw, "put" | "del");
     let path_key = decoded(raw)?;
-    if !may_be_verb && let Some(redirect) = redirect(state, &path_key, scheme, uri, &mut time_left).await {
+
+    // If the path names the key, a redirect need not wait for the body.
+    let forwarding = state.settings().forwarding;
+    if !may_be_verb
+        && forwarding == Forwarding::Never
+        && let Some(redirect) = redirect(state, &path_key, scheme, uri, &mut time_left).await
+    {
         return Ok(redirect);
     }
+
     let bytes = body::read(headers, body, state.settings()).await?;
+    let mut is_verb = false;
     let intent = match kind {
         BodyKind::Raw => write(path_key, bytes.to_vec(), None, condition, headers::wants_json(headers))?,
-        BodyKind::Json => intent(raw, path_key, body::json(&bytes)?, method, headers, condition)?,
+        BodyKind::Json => {
+            let body: body::WriteBody = body::json(&bytes)?;
+            is_verb = may_be_verb && (body.key.is_some() || body.key_base64.is_some());
+            intent(raw, path_key, body, method, headers, condition)?
+        }
     };
-    if may_be_verb && let Some(redirect) = redirect(state, &intent.key, scheme, uri, &mut time_left).await {
+
+    let may_redirect = match forwarding {
+        Forwarding::Always => false,
+        Forwarding::ExceptVerbs => is_verb,
+        Forwarding::Never => may_be_verb,
+    };
+    if may_redirect && let Some(redirect) = redirect(state, &intent.key, scheme, uri, &mut time_left).await {
         return Ok(redirect);
     }
     carry_out(state, WriteIntent { ttl, once, ..intent }, time_left).await
@@ -183,12 +202,13 @@ async fn remove(state: &GatewayState, scheme: &str, head: &Parts) -> HandlerResu
     let mut time_left = timeout.unwrap_or(state.settings().request_timeout);
     let key = decoded(raw_key(&head.uri))?;
     let intent = removal(key, Condition::of(&head.headers)?, headers::wants_json(&head.headers))?;
-    match redirect(state, &intent.key, scheme, &head.uri, &mut time_left).await {
-        Some(redirect) => Ok(redirect),
-        None => {
-            carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, time_left).await
-        }
+
+    if state.settings().forwarding == Forwarding::Never
+        && let Some(redirect) = redirect(state, &intent.key, scheme, &head.uri, &mut time_left).await
+    {
+        return Ok(redirect);
     }
+    carry_out(state, WriteIntent { once: headers::idempotency_key(&head.headers)?, ..intent }, time_left).await
 }
 
 async fn carry_out(state: &GatewayState, intent: WriteIntent, time_left: Duration) -> HandlerResult {
@@ -201,19 +221,34 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, time_left: Duratio
     } else {
         (vec![operation], None)
     };
-    let Written { answer, is_repeated } = state.write(operations, once.as_deref(), Some(time_left)).await?;
+
+    let written = state.write(operations, once.as_deref(), Some(time_left)).await?;
+    let is_repeated = written.is_repeated;
+    let response = respond(written, as_commands.as_ref(), &key, &shown, as_json)?;
+    Ok(replayed(response, is_repeated))
+}
+
+/// The response to a write of `key`. `as_commands` is that write, if it was sent as commands.
+fn respond(written: Written, as_commands: Option<&Operation>, key: &[u8], shown: &str, as_json: bool) -> HandlerResult {
+    let Written { answer, is_reply_lost_without_change, .. } = written;
     let stand = Stand { position: answer.position, term: answer.term };
-    let result = match &as_commands {
+    let result = match as_commands {
         Some(operation) => result_of_commands(operation, &answer.value).map_err(Failure::bad_request)?,
         None => answer.value.into_iter().next().ok_or_else(no_result)?,
     };
     let written = items::version_at(answer.position.index, answer.position.position);
     let object = || {
         let mut body = Map::new();
-        insert_bytes(&mut body, "key", &key);
+        insert_bytes(&mut body, "key", key);
         stand.insert(&mut body);
         body
     };
+
+    // Only a comparison with a value has a long reply: the value that it has found.
+    if is_reply_lost_without_change {
+        return Ok(stand.mark(precondition_failed(object(), "the value was not the expected one")));
+    }
+
     // A deleted key has no version.
     let (version, detail) = match result {
         OperationResult::Put { replaced } => (Some(written), Some(("replaced", replaced))),
@@ -235,11 +270,11 @@ async fn carry_out(state: &GatewayState, intent: WriteIntent, time_left: Duratio
             body.extend(version.map(|version| ("version".into(), version.into())));
             json_ok(&Value::Object(body))
         }
-        (Some(_), _) => text_ok(set_line(&key, &shown, stand)),
+        (Some(_), _) => text_ok(set_line(key, shown, stand)),
         (None, Some((_, false))) => text_ok(String::from("✓ Key was not there")),
         (None, _) => text_ok(String::from("✓ Key deleted")),
     };
-    let response = replayed(stand.mark(response), is_repeated);
+    let response = stand.mark(response);
     Ok(match version {
         Some(version) => tagged(response, version),
         None => response,
@@ -414,7 +449,7 @@ mod tests {
     fn what_is_too_large_for_the_cluster_is_refused_unsent() {
         run(async {
             let fake = Fake::start().await;
-            let state = fake.state(|settings| (settings.request_bytes_max, settings.proxy) = (70 << 10, true));
+            let state = fake.state(|settings| settings.request_bytes_max = 70 << 10);
             let request = Request::put("/kv/k").header("content-type", "text/plain").body(vec![b'v'; 70 << 10].into());
             let (head, body) = request.unwrap().into_parts();
             let refused = set(&state, "http", &head, body).await.unwrap_err();

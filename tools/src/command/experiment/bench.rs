@@ -117,11 +117,7 @@ impl Bench {
     /// The temporary cluster that this load asks for.
     pub(super) fn shape(&self) -> Result<Shape> {
         let protocol = self.load.protocol;
-        let mut node_arguments = self.node_arguments.clone();
-        if protocol == Protocol::Http {
-            // Proxying lets the load spread its connections over all nodes, as it does for other systems.
-            node_arguments.splice(..0, ["--http-proxy", "on"].map(String::from));
-        }
+        let node_arguments = self.node_arguments.clone();
         Ok(Shape {
             nodes: self.nodes.parse()?,
             groups: self.groups.unwrap_or(u32::from(self.shards)),

@@ -15,9 +15,11 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use ringraft_client::blocking::resolve_within;
 use ringraft_engine::address::Address;
-use ringraft_engine::config::{Switch, ValidNodeConfig};
+use ringraft_engine::config::{HttpProxy, Switch, ValidNodeConfig};
 use ringraft_engine::host::{self, Observer};
-use ringraft_gateway::{Addresses, CpuProfile, OwnNode, ReplicaChange, Running, Settings, Sources, Telemetry, start};
+use ringraft_gateway::{
+    Addresses, CpuProfile, Forwarding, OwnNode, ReplicaChange, Running, Settings, Sources, Telemetry, start,
+};
 use ringraft_net::tls::Tls;
 use ringraft_tools::perf::{self, Process, RecordMode};
 use rustix::thread::{CpuSet, sched_getaffinity};
@@ -142,7 +144,11 @@ fn settings(config: &ValidNodeConfig, tls: &Tls) -> Result<Settings> {
         pprof_address: text(&config.pprof_address),
         shares_port: config.shares_port(),
         threads: threads.min(threads_that_fit(config.connections_max, config.addresses().len())),
-        proxy: config.http_proxy == Switch::On,
+        forwarding: match config.http_proxy {
+            HttpProxy::Auto => Forwarding::ExceptVerbs,
+            HttpProxy::On => Forwarding::Always,
+            HttpProxy::Off => Forwarding::Never,
+        },
         connections_max: config.http_connections_max as usize,
         requests_max: config.http_requests_max as usize,
         // Limit watches like connections: HTTP/2 carries many watches on one connection, and each takes about as much

@@ -51,6 +51,48 @@ fn a_write_with_a_name_is_done_once_whichever_node_it_comes_to() {
     assert_eq!(named("POST /batch", "f", &[], "{\"operations\":[{\"op\":\"get\",\"key\":\"k\"}]}").status, 400);
 }
 
+#[test]
+fn a_write_with_a_name_that_had_no_effect_has_none_later() {
+    let cluster = super::cluster(&shape(1));
+    let address = http(&cluster, 1);
+    let run = |commands: Value| super::send(&address, "POST /commands", &json!({ "commands": commands })).ok().json();
+    let long = "x".repeat(100_000);
+
+    // The write, a command that lets it have no effect, and one after which it would have an effect.
+    let check = json!({ "checks": [{ "key": "k", "version": 0 }], "commands": [["SET", "k", "late"]] });
+    let if_absent = json!({ "value": "late", "expected": null });
+    let cases = [
+        (
+            "POST /commands",
+            json!({ "commands": [["GETDEL", "k"]] }),
+            json!(["DEL", "k"]),
+            json!(["SET", "k", "1"]),
+            200,
+        ),
+        ("POST /commands", json!({ "commands": [["INCR", "k"]] }), json!(["SET", "k", "x"]), json!(["DEL", "k"]), 422),
+        ("POST /commands", check, json!(["SET", "k", "1"]), json!(["DEL", "k"]), 412),
+        ("PUT /kv/k", if_absent.clone(), json!(["SET", "k", "1"]), json!(["DEL", "k"]), 412),
+        ("PUT /kv/k", if_absent, json!(["SET", "k", long]), json!(["DEL", "k"]), 412),
+        ("POST /kv/del", json!({ "key": "k" }), json!(["DEL", "k"]), json!(["SET", "k", "1"]), 200),
+    ];
+    for (number, (line, body, before, between, status)) in cases.into_iter().enumerate() {
+        let name = number.to_string();
+        let write = || call(&address, line, &[JSON, ("Idempotency-Key", &name)], body.to_string().as_bytes());
+
+        run(json!([before]));
+        let first = write();
+        let value = run(json!([between, ["GET", "k"]]))["results"][1].clone();
+        let late = write();
+
+        assert_eq!((first.status, late.status), (status, status), "{number}: {}", late.text());
+        assert_eq!(late.header("idempotency-replayed"), "true", "{number}");
+        for field in ["results", "version", "existed", "index"] {
+            assert_eq!(late.json()[field], first.json()[field], "{number}: {field}");
+        }
+        assert_eq!(run(json!([["GET", "k"]]))["results"][0], value, "{number}");
+    }
+}
+
 /// A stream of events.
 struct Events(BufReader<TcpStream>);
 

@@ -122,8 +122,48 @@ fn every_consistency_reads_at_every_node() {
 }
 
 #[test]
-fn a_follower_names_the_leader_and_follows_a_change_of_leaders() {
+fn by_default_a_follower_redirects_only_the_verbs() {
     let cluster = three();
+    lead(&cluster, 1, 0);
+    let follower = http(&cluster, 2);
+
+    // Without a key in the body, `put` is an ordinary key.
+    for path in ["/kv/k", "/kv/put"] {
+        send(&follower, &format!("PUT {path}"), &json!({ "value": "v" })).ok();
+        assert_eq!(get(&follower, path).ok().text(), "v");
+        call(&follower, &format!("DELETE {path}"), &[], b"").ok();
+        assert_eq!(get(&follower, path).status, 404);
+    }
+
+    assert_eq!(send(&follower, "PUT /kv/put", &json!({ "key": "k", "value": "v" })).status, 307);
+    assert_eq!(send(&follower, "POST /kv/del", &json!({ "key": "k" })).status, 307);
+}
+
+#[test]
+fn the_status_says_how_many_commands_were_done() {
+    let cluster = cluster(&shape(1));
+    let address = http(&cluster, 1);
+    let run = |commands: Value| send(&address, "POST /commands", &json!({ "commands": commands }));
+
+    let too_long = json!(["SETRANGE", "{a}2", 2_000_000, "x"]);
+    for commands in [json!([["SET", "{a}1", "x"], too_long]), json!([too_long]), json!([["INCRBY", "{a}1", "x"]])] {
+        let refused = run(commands);
+        let body = refused.json();
+        assert_eq!((refused.status, refused.code().as_str()), (422, "command_failed"), "{body}");
+        assert!(body["version"].is_null() && body["results"][0]["error"].is_string(), "{body}");
+    }
+    assert_eq!(run(json!([["SET", "{a}1", "\0ringraft/h\x01a\x01b"]])).status, 400);
+    assert_eq!(run(json!([["EXISTS", "{a}1"]])).ok().json()["results"], json!([0]));
+
+    let partly = run(json!([["SET", "{a}1", "x"], ["INCR", "{a}1"]]));
+    assert_eq!((partly.status, &partly.json()["results"][0]), (207, &json!("OK")));
+}
+
+#[test]
+fn a_follower_names_the_leader_and_follows_a_change_of_leaders() {
+    let mut shape = shape(3);
+    shape.node_arguments.push(String::from("--http-proxy=off"));
+    let cluster = cluster(&shape);
     for leader in [1, 3] {
         lead(&cluster, leader, 0);
         let follower = http(&cluster, 2);
@@ -149,7 +189,7 @@ fn a_proxy_passes_writes_on_and_survives_the_leader() {
     let mut cluster = cluster(&shape);
     lead(&cluster, 1, 0);
     let address = http(&cluster, 2);
-    send(&address, "PUT /kv/k", &json!({ "value": "1" })).ok();
+    send(&address, "PUT /kv/put", &json!({ "key": "k", "value": "1" })).ok();
     cluster.kill(1).expect("it ran");
     // The gateway uses its own session, so the write takes effect at most once despite the failover.
     let written = eventually(TIMEOUT, || {

@@ -267,3 +267,22 @@ async fn listings_that_pause_hold_up_no_other_and_lose_no_key() {
         assert_eq!(rest, keys[1..]);
     }
 }
+
+#[test]
+fn a_listing_into_a_pipe_has_all_keys() {
+    let cluster = TestCluster::start(&shape(1));
+    let (dir, address) = (temp_dir(), cluster.address(1));
+    let pairs: String = (0..1_500).map(|number| format!("user/{number:04}\tx\n")).collect();
+    let file = dir.path().join("pairs.tsv");
+    std::fs::write(&file, &pairs).expect("a file");
+
+    let mut put = Command::new(binary());
+    put.args(["put-batch", "--endpoints", &address]).stdin(std::fs::File::open(&file).expect("a file"));
+    assert!(put.output().expect("it runs").status.success());
+
+    let list = |more: &[&str]| text(&ringraft(&[&["list", "--endpoints", &address, "user/"], more].concat()));
+    assert_eq!(list(&[]).lines().count(), 1_500);
+    assert_eq!(list(&["--limit", "10"]).lines().count(), 10);
+    let document: Value = serde_json::from_str(&list(&["--json"])).expect("JSON");
+    assert_eq!(document["keys"].as_array().map(Vec::len), Some(1_500));
+}

@@ -1,5 +1,7 @@
 //! `ringraft list`: lists the keys of all groups in order.
 
+use std::io::IsTerminal;
+
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::internal::owning_token_key;
@@ -15,13 +17,13 @@ use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
 const EXAMPLES: &str = "\
 Examples:
-  ringraft list --dir ./cluster                                up to 1,000 keys with values
+  ringraft list --dir ./cluster                                all keys with values; in a terminal, 1,000
   ringraft list --dir ./cluster user:                          the keys that begin with user:
   ringraft list --dir ./cluster user: --limit 10 --after user:10      ten keys after that one
   ringraft list --dir ./cluster --start a --end n --keys-only  from a up to, but not including, n
   ringraft list --dir ./cluster --limit 0 --json               everything, as one JSON object
   ringraft list --dir ./cluster --consistency stale user:
-  ringraft list --dir ./cluster --limit 0 > pairs.tsv          `put-batch` can read this file
+  ringraft list --dir ./cluster > pairs.tsv                    `put-batch` can read this file
 
 A pair that is not plain text on one line is printed as a JSON object {\"key\": \"k\", \"value\": \"v\"}, with \
 key_hex and value_hex for bytes that are not text.
@@ -39,8 +41,8 @@ pub(crate) struct ListKeys {
     listing: Listing,
 }
 
-/// The number of keys that are listed unless `--limit` says otherwise.
-const LIMIT_DEFAULT: u32 = 1_000;
+/// The number of keys that a terminal gets unless `--limit` says otherwise.
+const TERMINAL_LIMIT: u32 = 1_000;
 
 /// Which keys to list, and how to read them.
 #[derive(Debug, Args)]
@@ -60,9 +62,9 @@ pub(super) struct Listing {
     /// Start after this key: the last key of the previous page.
     #[arg(long, value_name = "KEY", conflicts_with = "start")]
     after: Option<String>,
-    /// How many keys to list at most; 0: all.
-    #[arg(long, value_name = "N", default_value_t = LIMIT_DEFAULT)]
-    limit: u32,
+    /// How many keys to list at most; 0: all. The default is 1,000 in a terminal, and all into a pipe or a file.
+    #[arg(long, value_name = "N")]
+    limit: Option<u32>,
     /// Print keys without values.
     #[arg(long)]
     keys_only: bool,
@@ -97,7 +99,7 @@ impl Listing {
             start: None,
             end: None,
             after: None,
-            limit: LIMIT_DEFAULT,
+            limit: None,
             keys_only: false,
             consistency: Consistency::Linearizable,
             filter: LockKeyFilter { lock_keys: false },
@@ -109,6 +111,12 @@ impl Listing {
         self.positional_prefix.as_deref().or(self.prefix.as_deref())
     }
 
+    /// The most keys to list; 0 means all. A person sees the note that there are more, but a program would take a part for
+    /// the whole.
+    fn limit(&self) -> u32 {
+        self.limit.unwrap_or_else(|| if std::io::stdout().is_terminal() { TERMINAL_LIMIT } else { 0 })
+    }
+
     fn query(&self) -> RangeQuery {
         let bytes = |text: &Option<String>| text.clone().unwrap_or_default().into_bytes();
         let (start, end) = match self.chosen_prefix() {
@@ -117,28 +125,29 @@ impl Listing {
         };
         let after = self.after.as_ref().map(|key| key_behind(key.as_bytes()));
         let start = after.unwrap_or_default().max(start);
-        RangeQuery { start, end, limit: self.limit, keys_only: self.keys_only }
+        RangeQuery { start, end, limit: self.limit(), keys_only: self.keys_only }
     }
 }
 
 /// Returns the keys to print, and whether there are more of them beyond the limit.
 pub(super) async fn fetch(client: &Client, arguments: &Listing) -> Result<(Vec<KeyValue>, bool)> {
     let prefix = arguments.chosen_prefix().unwrap_or_default();
+    let limit = arguments.limit();
     let mut items = Vec::new();
     let mut query = arguments.query();
     let mut hidden_count = 0_u32;
     loop {
-        if arguments.limit > 0 {
+        if limit > 0 {
             // Ask for one extra key to learn whether there are more. The page size grows with the number of hidden
             // keys, so that a long lock queue takes few requests.
-            query.limit = (arguments.limit - items.len() as u32).saturating_add(1).max(hidden_count);
+            query.limit = (limit - items.len() as u32).saturating_add(1).max(hidden_count);
         }
         let page = client.range_with(&query, arguments.consistency, 0).await;
         let page = client.explained(page).await.context("not listed")?;
         for item in page.items {
             if !arguments.filter.shows(&item.key, prefix) {
                 hidden_count = hidden_count.saturating_add(1);
-            } else if arguments.limit > 0 && items.len() == arguments.limit as usize {
+            } else if limit > 0 && items.len() == limit as usize {
                 return Ok((items, true));
             } else {
                 items.push(item);

@@ -78,4 +78,7 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     replace(&dir.join("authorities"), &format!("{whole}{}", &root.pem()[..100]));
     renew(&[ServerAuth, ClientAuth]);
     says("not accepted", 2);
+
+    fs::remove_file(dir.join("authorities")).unwrap();
+    assert_eq!(ringraft(&["config", "check", &config]).status.code(), Some(1), "this node would not start again");
 }

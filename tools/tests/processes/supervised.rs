@@ -78,11 +78,12 @@ fn a_setting_that_can_never_change_is_not_said_to_need_a_restart() {
         fs::write(&config, changed).expect("a file");
         let checked = ringraft(&["config", "check", &config]);
         let warned = String::from_utf8_lossy(&checked.stderr);
-        assert!(
-            checked.status.success() && text(&checked).contains("but not") && warned.contains(cause),
-            "{checked:?}"
-        );
-        let said = does(&["config", "reload", "--endpoints", &address]);
+        assert!(checked.status.code() == Some(1) && text(&checked).is_empty() && warned.contains(cause), "{checked:?}");
+        assert_eq!(ringraft(&["config", "show", "--config", &config]).status.code(), Some(1));
+
+        let reloaded = ringraft(&["config", "reload", "--endpoints", &address]);
+        let said = text(&reloaded);
+        assert_eq!(reloaded.status.code(), Some(1), "{said}");
         assert!(
             said.contains("WARNING: do not restart") && said.contains(cause) && !said.contains("restart: shards"),
             "{said}"

@@ -63,6 +63,8 @@
         argv: "{{ ringraft_as_service + ['sh', '-c', 'cat | ringraft config show --json --config /dev/stdin'] }}"
         stdin: "{{ lookup('ansible.builtin.file', ringraft_source ~ '/node.toml') }}"
       register: ringraft_shown
+      # It also fails if the file does not fit the data directory, which the next task judges and explains.
+      failed_when: ringraft_shown.rc != 0 and (ringraft_shown.stdout == '' or (ringraft_shown.stdout | from_json).obstacles == [])
       changed_when: false
       check_mode: false
 

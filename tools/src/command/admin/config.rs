@@ -38,9 +38,10 @@ Examples:
   ringraft config check raft.yaml --json
 
 Required settings that the file leaves out, such as the node id, are listed but are no error: flags may give them. \
-The environment is ignored. If the file is complete, its certificates and its data directory are read too, and what would keep a node from starting with them is a warning.
+The environment is ignored. If the file is complete, its certificates and its data directory are read too. \
+If that directory holds no node, the file may be for another machine, and a problem with its certificates is a warning.
 
-Exit code 1: a node would refuse the file; the message names the setting, its value and what is allowed.";
+Exit code 1: a node would refuse the file, or the node in its data directory would not start with it. The message says why.";
 
 const SHOW_EXAMPLES: &str = "\
 Examples:
@@ -51,7 +52,7 @@ Examples:
 Every setting of a node works here too, as a flag, as a variable or in the file of --config. `ringraft node --help` \
 describes them all.
 
-Exit code 1: a node would refuse this configuration.";
+Exit code 1: a node would refuse this configuration, or it does not fit the node in its data directory.";
 
 const RELOAD_EXAMPLES: &str = "\
 Examples:
@@ -60,7 +61,8 @@ Examples:
 
 `kill -HUP PID` does the same for one node, which reports the result in its log.
 
-Exit code 1: a node does not reply, or its new configuration is invalid; that node keeps the old one.";
+Exit code 1: a node does not reply, or its new configuration is invalid, so that it keeps the old one; or it warns that \
+it would not start with the new one.";
 
 /// Prints, checks, shows and reloads node configurations.
 #[derive(Debug, Subcommand)]
@@ -161,18 +163,29 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     let checked = resolved.as_ref().map_err(Clone::clone).and_then(|resolved| resolved.check());
     let (missing, mut warnings) =
         resolved.as_ref().map(|resolved| (resolved.config.missing(), resolved.warnings.clone())).unwrap_or_default();
-    // The file may be meant for another machine, so problems with its certificates or data directory are only warnings.
-    let valid = resolved.ok().and_then(|resolved| resolved.validate().ok());
+
     let mut obstacles = Vec::new();
-    match valid.as_ref().map(|config| (config, config.tls_keys())) {
-        Some((config, Ok(Some(keys)))) => warnings.extend(config.tls_warnings(&keys)),
-        Some((_, Err(problem))) => obstacles.push(format!("a node would not start here: {problem}")),
-        _ => {}
+    let mut is_for_node_here = false;
+    if let Some(config) = resolved.ok().and_then(|resolved| resolved.validate().ok()) {
+        match config.tls_keys() {
+            Ok(Some(keys)) => warnings.extend(config.tls_warnings(&keys)),
+            Ok(None) => {}
+            Err(problem) => obstacles.push(format!("a node would not start here: {problem}")),
+        }
+
+        let misfit = misfit(&config);
+        is_for_node_here = misfit.is_some() || NodeIdentity::check(&config).is_ok();
+        obstacles.extend(misfit);
     }
-    let misfit = valid.as_ref().and_then(misfit);
-    obstacles.extend(misfit.clone());
-    warnings.extend_from_slice(&obstacles);
-    let problem = checked.err().map(|error| error.to_string());
+
+    // Without a node here the file may be meant for another machine, which has the certificates.
+    let mut problem = checked.err().map(|error| error.to_string());
+    if is_for_node_here && !obstacles.is_empty() {
+        problem.get_or_insert_with(|| obstacles.join("; "));
+    } else {
+        warnings.extend_from_slice(&obstacles);
+    }
+
     if arguments.json {
         println!(
             "{}",
@@ -182,7 +195,7 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
         warnings.iter().for_each(|warning| eprintln!("ringraft: warning: {warning}"));
         match &problem {
             Some(problem) => eprintln!("ringraft: {problem}"),
-            None if misfit.is_some() => println!("valid as a file, but not for the data directory that it names"),
+            None if !obstacles.is_empty() => println!("valid as a file, but its certificates cannot be used here"),
             None if missing.is_empty() => println!("valid"),
             None => println!("valid; flags or environment must still give: {}", missing.join(", ")),
         }
@@ -190,20 +203,20 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
     Ok(CommandOutcome::of(problem.is_none()))
 }
 
-/// A warning if the data directory holds a node that cannot start with this configuration.
+/// Says why, if the data directory holds a node that cannot start with this configuration.
 fn misfit(config: &ValidNodeConfig) -> Option<String> {
     match NodeIdentity::check(config).err()? {
         IdentityError::NotInitialised { path } if path == config.data_dir => None, // the node may be still to come
-        IdentityError::Io { .. } => None, // only the node's user can read the directory
+        // Only the node's user can read the directory, and a start finishes a change of shards that was interrupted.
+        IdentityError::Io { .. } => None,
         error => Some(format!("a node would not start here: {error}")),
     }
 }
 
 fn show(arguments: &ShowConfig) -> Result<CommandOutcome> {
-    let mut resolved = arguments.node.resolve()?;
+    let resolved = arguments.node.resolve()?;
     let obstacles = Vec::from_iter(resolved.validate().ok().as_ref().and_then(misfit));
-    resolved.warnings.extend_from_slice(&obstacles);
-    let problem = resolved.validate().err().map(|error| error.to_string());
+    let problem = resolved.validate().err().map(|error| error.to_string()).or_else(|| obstacles.first().cloned());
     let values = resolved.config.values();
     let origin = |key: &str| resolved.origins.get(key).map_or("default", String::as_str);
     if arguments.json {
@@ -254,7 +267,10 @@ fn reload(arguments: &Reload) -> Result<CommandOutcome> {
             Ok(other) => json!({ "node": node.node, "error": format!("answered with {other:?}") }),
             Err(error) => json!({ "node": node.node, "error": format!("{error:#}") }),
         };
-        if row.get("error").is_some() {
+
+        // A warning says that the node would not start again with its file.
+        let has_warning = row["warnings"].as_array().is_some_and(|warnings| !warnings.is_empty());
+        if row.get("error").is_some() || has_warning {
             outcome = FAILURE;
         }
         rows.push(row);

@@ -165,7 +165,7 @@ fn a_configuration_is_read_again() {
     assert_eq!(changed["changed"], serde_json::json!(["log_level = debug", "snapshot_log_entries = 16"]), "{changed}");
     assert_eq!(changed["needs_restart"], serde_json::json!(["tick_ms", "election_ticks_max"]), "{changed}");
     write("snapshot_log_entries: 16\nlog_level: debug\nleader_priority: 200\nkey_bytes_max: 100\n");
-    let doomed = reload(0);
+    let doomed = reload(1);
     assert_eq!(doomed["needs_restart"], serde_json::json!(["leader_priority", "key_bytes_max"]), "{doomed}");
     assert!(doomed["warnings"].to_string().contains("would not start"), "{doomed}");
     let pairs: String = (0..100).map(|number| format!("key-{number}=1\n")).collect();

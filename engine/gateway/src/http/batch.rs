@@ -201,11 +201,14 @@ fn most_significant(failures: &[Failure]) -> Option<&Failure> {
 }
 
 /// 200 if everything succeeded; otherwise each result carries its own outcome.
+///
+/// A part that has failed gets no 207, which `curl --fail` takes for a success, and no 5xx, after which clients repeat
+/// the whole batch.
 fn status_of(failures: &[Failure], none_done: bool) -> StatusCode {
     match failures {
         [] if none_done => StatusCode::INTERNAL_SERVER_ERROR,
         [] => StatusCode::OK,
-        [..] => StatusCode::MULTI_STATUS,
+        [..] => StatusCode::FAILED_DEPENDENCY,
     }
 }
 
@@ -267,7 +270,7 @@ mod tests {
         assert_eq!((failure.code, space), (Code::TooLarge, 0));
         let has = |member: &str| results.iter().map(|result| result.get(member).is_some()).collect::<Vec<_>>();
         assert_eq!((has("value"), has("error")), (vec![true, false, true], vec![false, true, false]));
-        assert_eq!(status_of(&[failure], false), StatusCode::MULTI_STATUS);
+        assert_eq!(status_of(&[failure], false), StatusCode::FAILED_DEPENDENCY);
     }
 
     #[test]
@@ -275,7 +278,7 @@ mod tests {
         let failures = [Failure::new(Code::OutcomeUnknown, "lost")];
         assert_eq!(status_of(&[], false), StatusCode::OK);
         assert_eq!(status_of(&[], true), StatusCode::INTERNAL_SERVER_ERROR);
-        assert_eq!(status_of(&failures, false), StatusCode::MULTI_STATUS);
+        assert_eq!(status_of(&failures, false), StatusCode::FAILED_DEPENDENCY);
         assert_eq!(most_significant(&[]), None);
     }
 

@@ -4,7 +4,7 @@
 //!   {"checks": [{"key": "stock", "version": 65536}], "commands": [["DECRBY", "stock", 3], ["APPEND", "log", "sold;"]]}
 //!   {"results": [39, 5], "version": 458752, "group": 0, "index": 7, "term": 1}
 //! ```
-//! Invariant: `200` means that every command has succeeded. The answer is `207` if only some have, `422` if none has, and
+//! Invariant: `200` means that every command has succeeded. The answer is `424` if only some have, `422` if none has, and
 //! `412` if a version check has failed, so that none was executed.
 
 use axum::body::Body;
@@ -114,15 +114,16 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
     });
     body.insert("results".into(), replies.collect());
 
-    let status = match Success::of(&answer.value) {
+    let success = Success::of(&answer.value);
+    let status = match &success {
         Success::All => StatusCode::OK,
-        Success::Some => StatusCode::MULTI_STATUS,
+        Success::Some => StatusCode::FAILED_DEPENDENCY,
         Success::None(failure) => {
             body.extend(answer::object(failure.body()));
             failure.code.status()
         }
     };
-    if status.is_success() && operations.iter().any(writes) {
+    if !matches!(success, Success::None(_)) && operations.iter().any(writes) {
         let version = items::version_at(answer.position.index, answer.position.position);
         body.insert("version".into(), version.into());
     }

@@ -156,7 +156,7 @@ fn the_status_says_how_many_commands_were_done() {
     assert_eq!(run(json!([["EXISTS", "{a}1"]])).ok().json()["results"], json!([0]));
 
     let partly = run(json!([["SET", "{a}1", "x"], ["INCR", "{a}1"]]));
-    assert_eq!((partly.status, &partly.json()["results"][0]), (207, &json!("OK")));
+    assert_eq!((partly.status, &partly.json()["results"][0]), (424, &json!("OK")));
 }
 
 #[test]

@@ -34,7 +34,7 @@ use ringraft_net::wire::items::ItemRef;
 use ringraft_net::wire::{self, ArchivedRequest, OperationRef, OperationResultRef, OutcomeRef, Position, RequestClass};
 use ringraft_raft::{EntryId, GroupId, Index, Term};
 
-pub(crate) use self::commands::{CommandRules, Forecast};
+pub(crate) use self::commands::{CommandRules, Forecast, ONCE_PREFIX};
 pub use self::digest::StateDigest;
 pub use self::dry_run::DryRun;
 pub(crate) use self::growth::Growth;

@@ -282,3 +282,35 @@ fn the_clusters_own_keys_are_counted_in_no_group() {
     let found: serde_json::Value = serde_json::from_str(&does(&["backup", "verify", "--json", &file])).expect("JSON");
     assert_eq!([0, 1, 2].map(|group| found["groups"][group]["keys"].as_u64()), [Some(0), Some(0), Some(1)]);
 }
+
+#[test]
+fn a_named_write_is_not_done_again_after_a_restore() {
+    let shape = |groups| Shape { groups, http: Http::Free, ..shape(1) };
+    let increment = |cluster: &TestCluster, key: &str, name: &str| {
+        let body = serde_json::json!({ "commands": [["INCR", key]] }).to_string();
+        let headers = [("Idempotency-Key", name)];
+        http::call(&http::http(cluster, 1), "POST /commands", &headers, body.as_bytes()).ok().json()["results"][0]
+            .clone()
+    };
+    let keys: Vec<String> = (0..12).map(key).collect();
+
+    let scratch = temp_dir();
+    let file = scratch.path().join("backup");
+    let old = TestCluster::start(&shape(3));
+    for key in &keys {
+        increment(&old, key, key);
+    }
+    for group in 0..3 {
+        let key = (100..).map(key).find(|key| group_of_key(key.as_bytes(), 3) == group).expect("there is one");
+        increment(&old, &key, "one name in each group");
+    }
+    does(&["backup", "--to", &file.display().to_string(), "--addr", &old.address(1)]);
+    drop(old);
+
+    for groups in [3, 1, 7] {
+        let new = TestCluster::restored(&shape(groups), &file);
+        for key in &keys {
+            assert_eq!(increment(&new, key, key), 1, "{key} in {groups} groups");
+        }
+    }
+}

@@ -110,6 +110,15 @@ impl TestCluster {
         Self::create(shape, exclusive()).started()
     }
 
+    /// Starts a cluster of one node from a backup.
+    pub(crate) fn restored(shape: &Shape, backup: &Path) -> Self {
+        let (dir, places) = (temp_dir(), place());
+        let mut cluster =
+            LocalCluster::create_for_restore(dir.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
+        cluster.restore(&[backup.to_owned()]).expect("it is restored");
+        Self { cluster, _dir: dir, places: Some(places) }.started()
+    }
+
     fn started(mut self) -> Self {
         self.cluster.start().expect("nodes start");
         // A majority serves before the last founder has noted that it was admitted.

@@ -7,12 +7,13 @@
 //! Invariants:
 //! - Keys keep their versions, and new versions are far higher than any in the backup (`first_index.rs`). So a version that a
 //!   client still holds does not match a different value.
-//! - Of the cluster's internal keys, only the users and roles are restored. If their permissions are enforced, they are
-//!   restored only with `tls = require`, without which no node can tell who a user is. Sessions are not restored.
-//! - Memory use does not grow with the backup.
+//! - Of the cluster's internal keys, only the replies for idempotency keys and the users and roles are restored. If
+//!   their permissions are enforced, those are restored only with `tls = require`, without which no node can tell who a user is. Sessions are not restored.
+//! - Memory use does not grow with the backup, except by a hash of each idempotency key if the groups differ.
 //! - No node starts from an interrupted restore.
 
 pub(crate) mod first_index;
+mod placing;
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -26,6 +27,7 @@ use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::{Carried, SnapshotMark, SnapshotName};
 
 pub use self::first_index::SinceBackup;
+use self::placing::Placing;
 use super::new_log::{NewLog, on_executor};
 use crate::config::ValidNodeConfig;
 use crate::data_dir::disk::{self, OnDisk};
@@ -37,8 +39,7 @@ use crate::identity::{IdentityError, NodeIdentity, finish_creation, is_of_one_no
 use crate::snapshot::{
     BLOCK_BYTES, BackupError, BackupGroup, BackupHead, BackupReader, ChunkBytes, ChunkWriter, FileHead,
 };
-use crate::state_machine::{ACCESS_KEY, KeyRecord, KeysDigest, LogOffsets, RESERVED};
-use crate::topology::CONTROL_GROUP;
+use crate::state_machine::{ACCESS_KEY, KeyRecord, KeysDigest, LogOffsets, ONCE_PREFIX, RESERVED};
 
 const READ_BYTES: usize = 1 << 20;
 /// Total memory for the unfinished chunks of all new groups.
@@ -306,13 +307,13 @@ fn contents(dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
     Ok(paths.into_iter().filter(|path| !path.ends_with("lost+found")).collect())
 }
 
-/// Reads the backups; `each` gets the keys that users have written, and the document of users and roles. Returns the
+/// Reads the backups; `each` gets the keys that are restored, with their groups in the backup. Returns the
 /// head with the earliest time, and the highest term and index.
 fn read(
     backups: &[PathBuf],
     offsets: &mut LogOffsets,
     progress: &mut impl FnMut(u64, u64),
-    mut each: impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
+    mut each: impl FnMut(u32, KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, EntryId), RestoreError> {
     let (mut first, mut lasts, mut given) = (None, Vec::new(), Vec::new());
     for path in backups {
@@ -353,7 +354,7 @@ fn read_one(
     path: &Path,
     offsets: &mut LogOffsets,
     progress: &mut impl FnMut(u64, u64),
-    each: &mut impl FnMut(KeyRecord<'_>) -> Result<(), RestoreError>,
+    each: &mut impl FnMut(u32, KeyRecord<'_>) -> Result<(), RestoreError>,
 ) -> Result<(BackupHead, Vec<BackupGroup>), RestoreError> {
     let wrong = |error| RestoreError::Backup { path: path.to_owned(), error };
     let mut file = File::open(path).map_err(io_error(path))?;
@@ -367,8 +368,10 @@ fn read_one(
         let mut taken = Ok(());
         let pushed = reader.push(&buffer[..count], |group, key| {
             let key = offsets.translate(group, key);
-            if taken.is_ok() && (!key.key.starts_with(RESERVED) || key.key == ACCESS_KEY) {
-                taken = each(key);
+            let is_restored =
+                !key.key.starts_with(RESERVED) || key.key == ACCESS_KEY || key.key.starts_with(ONCE_PREFIX);
+            if taken.is_ok() && is_restored {
+                taken = each(group, key);
             }
         });
         pushed.map_err(wrong)?;
@@ -378,13 +381,20 @@ fn read_one(
     }
 }
 
-/// The new group of a key. `None` for permissions that the new node could not enforce.
-fn group_for(key: &KeyRecord<'_>, config: &ValidNodeConfig) -> Option<usize> {
-    if key.key != ACCESS_KEY {
-        return Some(slots::group_of_key(key.key, config.groups) as usize);
+/// Begins a pass over the backups. If the first has no head, the pass itself fails with the reason.
+fn placing<'a>(config: &'a ValidNodeConfig, backups: &[PathBuf]) -> Placing<'a> {
+    Placing::new(config, backups.first().and_then(|first| groups_of(first)).unwrap_or(config.groups))
+}
+
+/// Checks a key against the limits of the new cluster. The name of an internal key is not a client's, so it has none.
+fn check_lengths(key: &KeyRecord<'_>, config: &ValidNodeConfig) -> Result<(), RestoreError> {
+    if key.key.len() > config.key_bytes_max as usize && !key.key.starts_with(RESERVED) {
+        return Err(RestoreError::TooLong { what: "key", bytes: key.key.len() });
     }
-    let is_kept = config.tls == Mode::Require || !Access::read(key.value, config.cluster_id.0).is_enforced();
-    is_kept.then_some(CONTROL_GROUP.0 as usize)
+    if key.value.len() > config.value_bytes_max as usize {
+        return Err(RestoreError::TooLong { what: "value", bytes: key.value.len() });
+    }
+    Ok(())
 }
 
 /// The expected content of the new groups.
@@ -411,25 +421,22 @@ impl RestorePlan {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
         let (mut keys, mut users) = (0, RestoredUsers::Absent);
         let is_first = offsets.is_empty();
-        let (head, highest) = read(backups, &mut offsets, progress, |key| {
-            let Some(group) = group_for(&key, config) else {
-                users = RestoredUsers::Dropped;
-                return Ok(());
-            };
+        let mut placing = placing(config, backups);
+        let (head, highest) = read(backups, &mut offsets, progress, |old_group, key| {
             if key.key == ACCESS_KEY {
-                users = RestoredUsers::Kept(key.value.to_vec());
-            } else {
+                users = RestoredUsers::Dropped;
+            } else if !key.key.starts_with(RESERVED) {
                 keys += 1;
             }
-            for (what, bytes, max) in
-                [("key", key.key.len(), config.key_bytes_max), ("value", key.value.len(), config.value_bytes_max)]
-            {
-                if bytes > max as usize {
-                    return Err(RestoreError::TooLong { what, bytes });
+
+            placing.for_each_group(old_group, &key, |group| {
+                check_lengths(&key, config)?;
+                if key.key == ACCESS_KEY {
+                    users = RestoredUsers::Kept(key.value.to_vec());
                 }
-            }
-            groups[group].add(&key);
-            Ok(())
+                groups[group].add(&key);
+                Ok(())
+            })
         })?;
         if is_first && !offsets.is_empty() {
             // Read again: some keys may have come before their group's clock offset, which their expiry times need.
@@ -447,11 +454,14 @@ impl RestorePlan {
         progress: &mut impl FnMut(u64, u64),
     ) -> Result<Vec<(u32, SnapshotMark)>, RestoreError> {
         let mut copies = self.begin(config)?;
-        let (_, highest) = read(backups, &mut self.offsets.clone(), progress, |key| {
-            let Some(copy) = group_for(&key, config).map(|group| &mut copies[group]) else { return Ok(()) };
-            copy.digest.add(&key);
-            copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));
-            if copy.chunks.is_empty() { Ok(()) } else { copy.write() }
+        let mut placing = placing(config, backups);
+        let (_, highest) = read(backups, &mut self.offsets.clone(), progress, |old_group, key| {
+            placing.for_each_group(old_group, &key, |group| {
+                let copy = &mut copies[group];
+                copy.digest.add(&key);
+                copy.writer.push(key.record, &mut |chunk| copy.chunks.extend_from_slice(chunk));
+                if copy.chunks.is_empty() { Ok(()) } else { copy.write() }
+            })
         })?;
         if highest != self.highest || copies.iter().zip(&self.groups).any(|(copy, planned)| copy.digest != *planned) {
             return Err(RestoreError::Changed);

@@ -26,6 +26,7 @@ pub(crate) use self::budget::CommandRules;
 pub(super) use self::budget::{Budget, WORK_BYTES_MAX};
 pub(crate) use self::forecast::Forecast;
 pub(super) use self::keyspace::{Keyspace, KeyspaceView, UndoLog};
+pub(crate) use self::once::KEY_PREFIX as ONCE_PREFIX;
 pub(super) use self::once::Once;
 use super::store::Content;
 

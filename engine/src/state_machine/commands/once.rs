@@ -29,7 +29,7 @@ const KEPT_BYTES_MAX: usize = 64 << 10;
 const BEGINNING: &[u8] = b"*5\r\n$4\r\nONCE\r\n";
 
 /// The key prefix under which answers are stored.
-pub(super) const KEY_PREFIX: &[u8] = b"\0ringraft/once/";
+pub(crate) const KEY_PREFIX: &[u8] = b"\0ringraft/once/";
 
 /// A parsed `ONCE` command.
 pub(in super::super) struct Once<'a> {

@@ -64,20 +64,22 @@ impl MasterHistory {
 
         let mut all_have_leaders = true;
         for group in shard.groups.ids() {
-            let Some(leader) = shard.reachable_leader(group) else {
-                all_have_leaders = false;
-                continue;
-            };
-            if let Err(position) = self.present.binary_search(&leader) {
-                self.present.insert(position, leader);
+            if let Some(master) = shard.shown_master(group)
+                && let Err(position) = self.present.binary_search(&master)
+            {
+                self.present.insert(position, master);
             }
-            if leader == shard.settings.node {
+
+            let leader = shard.reachable_leader(group);
+            all_have_leaders &= leader.is_some();
+            if leader == Some(shard.settings.node) {
                 self.led_until.insert(group, shard.ticks);
             }
         }
 
-        // The leaders of a part of the groups are no set that a client gets: `CLUSTER SLOTS` has a master for each slot.
-        if all_have_leaders {
+        // Clients fetch the masters during an election too, and get a stand-in for the missing leader. But the first
+        // elections of a new cluster do not count, or it would begin with five minutes of refusals.
+        if all_have_leaders || !self.sets.is_empty() {
             self.remember_present(shard.ticks);
         }
     }

@@ -144,6 +144,13 @@ impl<'a> RedisPort<'a> {
         leader.filter(|node| self.is_reachable(*node))
     }
 
+    /// The master that clients are shown for a group. Without a leader that is one of its members, which redirects to the
+    /// next leader or waits for it.
+    pub(super) fn shown_master(&self, group: GroupId) -> Option<NodeId> {
+        let member = || self.settings.topology.replicas(group).iter().copied().find(|node| self.is_reachable(*node));
+        self.reachable_leader(group).or_else(member)
+    }
+
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
         node == self.settings.node || self.peers.is_connected(node)
     }

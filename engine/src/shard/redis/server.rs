@@ -133,16 +133,13 @@ fn sure_replicas(shard: &RedisPort<'_>) -> usize {
     shard.groups.iter().filter_map(sure).min().unwrap_or(0) / 2
 }
 
-/// The reachable nodes and the groups' leaders. For a leaderless group it shows one of the members, which redirects
-/// to the next leader or waits for it.
+/// The reachable nodes and the groups' leaders.
 fn reachable_topology(shard: &RedisPort<'_>) -> Reachable {
     let mut topology = shard.leaders.client_topology(shard.settings, shard.groups);
     topology.nodes.retain(|node| shard.is_reachable(NodeId(node.node)));
     let groups = || (0..shard.settings.groups).map(GroupId);
     topology.leaders = groups().map(|group| shard.reachable_leader(group).map(|node| node.0)).collect();
-    let member = |group| shard.settings.topology.replicas(group).iter().find(|node| shard.is_reachable(**node));
-    let shown =
-        groups().zip(&topology.leaders).map(|(group, leader)| leader.or_else(|| member(group).map(|node| node.0)));
+    let shown = groups().map(|group| shard.shown_master(group).map(|node| node.0));
     Reachable { shown: shown.collect(), topology }
 }
 

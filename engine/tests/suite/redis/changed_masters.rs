@@ -1,6 +1,7 @@
 //! A client that asks outdated masters about all keys gets the right result, or an error.
 
 use ringraft_net::wire::AdminRequest;
+use ringraft_raft::NodeId;
 
 use super::{Client, clients_of_leader, key};
 use crate::cluster::{Cluster, TICK_US};
@@ -96,4 +97,25 @@ fn a_connection_that_is_older_than_the_change_is_warned_however_late_it_asks() {
     for connection in [&mut client, &mut fresh] {
         assert_eq!(connection.answer(&mut cluster, &["DBSIZE"]), ":1");
     }
+}
+
+#[test]
+fn a_client_that_fetched_the_masters_during_an_election_is_refused() {
+    let (mut cluster, _) = filled();
+    for (group, to) in [(0, 1), (1, 2)] {
+        if cluster.leader(group) != to {
+            transfer(&mut cluster, group, to);
+        }
+    }
+    cluster.tick(FIVE_MINUTES_TICKS + 100);
+
+    // Node 1 shows itself as the master of both groups while it does not reach node 2.
+    let mut client = Client::new(&mut cluster, 1);
+    cluster.nodes[0].shard.peer_disconnected(NodeId(2));
+    client.answer(&mut cluster, &["CLUSTER", "SLOTS"]);
+    cluster.tick(1);
+    cluster.link_all();
+    cluster.tick(200);
+
+    assert_refused(&mut cluster, &mut client, "-CLUSTERDOWN");
 }

@@ -89,7 +89,8 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
     let operations = body::object_of::<Wanted>(&head.headers, &bytes)?.into_operations()?;
     state.check_operations(&operations)?;
     let once = headers::idempotency_key(&head.headers)?;
-    let Written { answer, is_repeated, .. } = state.write(operations.clone(), once.as_deref(), timeout).await?;
+    let Written { answer, is_repeated, is_reply_lost_without_change } =
+        state.write(operations.clone(), once.as_deref(), timeout).await?;
     let stand = Stand { position: answer.position, term: answer.term };
     let mut body = Map::new();
     stand.insert(&mut body);
@@ -116,6 +117,8 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
 
     let success = Success::of(&answer.value);
     let status = match &success {
+        // A reply that was too long to keep may have been an error.
+        Success::All if answer.value.contains(&OperationResult::NotApplied) => StatusCode::FAILED_DEPENDENCY,
         Success::All => StatusCode::OK,
         Success::Some => StatusCode::FAILED_DEPENDENCY,
         Success::None(failure) => {
@@ -123,7 +126,8 @@ pub(super) async fn run(CallerState(state): CallerState, request: Request<Body>)
             failure.code.status()
         }
     };
-    if !matches!(success, Success::None(_)) && operations.iter().any(writes) {
+    let may_have_changed = !matches!(success, Success::None(_)) && !is_reply_lost_without_change;
+    if may_have_changed && operations.iter().any(writes) {
         let version = items::version_at(answer.position.index, answer.position.position);
         body.insert("version".into(), version.into());
     }

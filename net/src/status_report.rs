@@ -436,7 +436,7 @@ impl fmt::Display for LostWritesReport {
             ConflictCause::NotComparable => write!(
                 formatter,
                 "acknowledged writes were probably lost, and node {node} holds them: an older copy of another node has \
-                 voted, and the leader of group {group} no longer has entry {index} to compare"
+                 voted, and entry {index} of group {group} can no longer be compared with the leader's"
             ),
         }?;
         write!(

@@ -604,7 +604,7 @@ impl Group {
         }
 
         // This ticks the core, which may begin an election or make heartbeats.
-        self.replication.tick(&io.storage);
+        self.replication.tick(&io.storage, io.is_log_set_aside);
         self.replication.resume_backlogs(&mut io.storage, &mut io.peers);
     }
 

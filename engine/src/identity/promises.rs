@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     const RECORD: &str = concat!(
-        r#"{"logs":{"0":{"log_id":77,"generation":2,"absent":{"3":{"since":{"generation":2,"sequence":9},"has_voted":true}}}},"#,
+        r#"{"logs":{"0":{"log_id":77,"generation":2,"is_older_copy":false,"absent":{"3":{"since":{"generation":2,"sequence":9},"has_voted":true}}}},"#,
         r#""doubted":{"4":100},"lost_writes":[{"node":2,"conflict":{"group":4,"index":50,"cause":"other_entries"}}]}"#
     );
 

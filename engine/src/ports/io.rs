@@ -101,6 +101,8 @@ pub(crate) struct Io {
     pub(crate) snapshots: Budget,
     pub(crate) capacity: Capacity,
     pub(crate) losses: Losses,
+    /// The log lacks promises, or holds what the others have lost. Not even a group's only voter may lead on it.
+    pub(crate) is_log_set_aside: bool,
     /// A replica has just found that its leader contradicts it. The shard takes this after each frame.
     pub(crate) conflict: Option<wire::Conflict>,
     pub(crate) warnings: Warnings,

@@ -34,6 +34,8 @@ struct Peer {
     crowded_out: BTreeSet<GroupId>,
     /// The position of this shard's log that was last sent on this link.
     told: Option<LogPosition>,
+    /// The peer may not be told any position yet.
+    is_position_withheld: bool,
 }
 
 impl Peer {
@@ -42,6 +44,7 @@ impl Peer {
         if let Some(position) = position
             && self.told != Some(position)
             && self.protocol >= wire::WITNESS_SINCE
+            && !self.is_position_withheld
             && self.outgoing.push(|out| _ = position.append_frame(out))
         {
             self.told = Some(position);
@@ -104,6 +107,7 @@ impl Peers {
             promise: LeasePromise::default(),
             crowded_out: BTreeSet::new(),
             told: None,
+            is_position_withheld: false,
         });
     }
 
@@ -278,6 +282,13 @@ impl Peers {
                 peer.heartbeats.take(group, &message, &mut peer.outgoing)
             }
         };
+    }
+
+    /// Sets whether the position of the log is kept from `node`.
+    pub(crate) fn withhold_position(&mut self, node: NodeId, is_withheld: bool) {
+        if let Some(peer) = self.find(node) {
+            peer.is_position_withheld = is_withheld;
+        }
     }
 
     /// Tells the position of the log to the peers that have not got it with a message.

@@ -33,6 +33,8 @@ pub(crate) struct LogRecord {
     pub(crate) log_id: u64,
     /// See [`LogPosition::generation`].
     pub(crate) generation: u64,
+    /// A witness has shown that the log is an older copy, and the repair has not made up for that yet.
+    pub(crate) is_older_copy: bool,
     /// By node: the peers without a link to which the shard has gone on after a start.
     pub(crate) absent: BTreeMap<u64, Absence>,
 }

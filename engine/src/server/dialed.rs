@@ -22,7 +22,9 @@ use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Dialer, HandshakeError};
 use ringraft_net::limits::Limits;
 use ringraft_net::link::Backoff;
-use ringraft_net::wire::{Bulletin, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode, Tagged, Testimony};
+use ringraft_net::wire::{
+    Bulletin, LogPosition, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE, RefusalCode, Tagged, Testimony,
+};
 use ringraft_raft::NodeId;
 
 use super::send_buffers::Unsent;
@@ -135,6 +137,8 @@ struct Attempt<L> {
     /// The protocol version being tried.
     protocol: u16,
     greeting: Option<(L, Dialer)>,
+    /// What this shard remembered of the peer's log when it sent its `Hello`.
+    remembered: Option<LogPosition>,
     /// How many of the name's addresses have not refused the connection, including the remaining ones.
     unrefused: usize,
     /// The most informative failure so far.
@@ -285,6 +289,7 @@ impl<L: Clone> ShardServer<L> {
                     unrefused: addresses.len(),
                     addresses: addresses.into(),
                     protocol: PROTOCOL_VERSION,
+                    remembered: None,
                     greeting: None,
                     failure: None,
                 });
@@ -304,11 +309,13 @@ impl<L: Clone> ShardServer<L> {
     /// longer needed.
     pub fn connected(&mut self, id: SenderId, link: L, board: &NodeBoard, hello: &mut Vec<u8>) -> bool {
         let identity = self.identity(board);
+        let remembered = self.shard.testimony_for(id.node).remembered;
         let Some(sender) = self.sender(id) else { return false };
         let DialStage::Trying(attempt) = &mut sender.stage else { return false };
         let dialer = Dialer::peer(&identity, id.node.0, attempt.protocol);
         dialer.start(hello);
         attempt.greeting = Some((link, dialer));
+        attempt.remembered = remembered;
         sender.was_port_closed = false;
         sender.closed_names.clear();
         true
@@ -342,6 +349,7 @@ impl<L: Clone> ShardServer<L> {
             Ok(Some(_)) => {
                 board.introductions_mut().let_in_by(id.node.0);
                 let protocol = attempt.protocol;
+                let remembered = attempt.remembered;
                 let (link, name) = (link.clone(), std::mem::take(&mut attempt.name));
                 sender.backoff.reset();
                 sender.last_reason.clear();
@@ -351,7 +359,7 @@ impl<L: Clone> ShardServer<L> {
                     return AfterGreeting::Over;
                 }
                 sender.stage = DialStage::Up(link, name.clone());
-                self.shard.peer_testifies(id.node, &testimony);
+                self.shard.peer_testifies(id.node, &testimony, remembered);
                 self.shard.peer_connected(id.node, protocol);
                 self.notify(Notice::Linked { node: id.node, address: name });
                 AfterGreeting::Up

@@ -44,7 +44,7 @@ impl Shard {
         links::observe_protocols(Some(board.cluster_protocol), &mut port!(self));
         board.cluster_protocol.merge(self.io.peers.cluster_protocol);
         let is_saved = board.is_promise_record_saved();
-        self.witness.exchange(&mut board.promises, is_saved, !self.repair.is_log_new(), &self.settings);
+        self.witness.exchange(&mut board.promises, is_saved, !self.repair.is_log_new(), &mut port!(self));
         self.founding.follow(board.introductions(), self.ticks);
         let stays = self.settings.topology.node(self.settings.node).is_some_and(|node| node.is_placeable());
         for (group, to) in board.take_transfer_requests(self.settings.shard) {
@@ -135,9 +135,22 @@ impl Shard {
     }
 
     fn follow_topology(&mut self) {
-        if !self.is_removed() && !self.is_set_aside() {
-            self.replicas.follow_topology(&self.control.leaders, |group| self.repair.lacks(group), &mut port!(self));
+        if self.is_removed() || self.is_set_aside() {
+            return;
         }
+
+        // No leader talks to a replica that has been moved away, so nothing can end its doubts any more.
+        let me = self.settings.node;
+        let is_moved_away =
+            |group| self.control.leaders.view_of_other(group, me).is_some_and(|view| view.excludes(me).is_some());
+        if let Some(conflict) = self.witness.conflicts.first_doubt(is_moved_away) {
+            self.keep_copy(conflict);
+            return;
+        }
+
+        let may_drop = !self.witness.is_waiting();
+        let is_lost = |group| self.repair.lacks(group);
+        self.replicas.follow_topology(&self.control.leaders, is_lost, may_drop, &mut port!(self));
     }
 
     /// The topology this shard acts on.

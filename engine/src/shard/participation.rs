@@ -9,11 +9,11 @@
 //! Invariant: meanwhile its replicas neither get nor send Raft messages, so they act as in a partition. Reports still
 //! travel, and so the peers and the operator learn why.
 
-use ringraft_net::wire::{Conflict, Testimony};
+use ringraft_net::wire::{Conflict, LogPosition, Testimony};
 use ringraft_raft::NodeId;
 
-use super::Shard;
 use super::port::port;
+use super::{Shard, rules};
 
 impl Shard {
     /// Whether the replicas exchange Raft messages.
@@ -40,11 +40,33 @@ impl Shard {
     }
 
     /// Takes the testimony of a peer that this shard has dialed. Call it just before [`Shard::peer_connected`].
-    pub fn peer_testifies(&mut self, node: NodeId, testimony: &Testimony) {
+    ///
+    /// `known` is what this shard remembered of the peer when it dialed. The peer may have told it more since, and its
+    /// testimony would then look like that of an older copy.
+    pub fn peer_testifies(&mut self, node: NodeId, testimony: &Testimony, known: Option<LogPosition>) {
+        // The peer may be an older copy too, and may have voted since.
+        if testimony.voted_from.is_some_and(|position| rules::has_forgotten(position, known)) {
+            self.witness.conflicts.doubt(node, &testimony.elected_in, &port!(self));
+        }
+
         let has_forgotten = self.witness.on_testimony(node, testimony, &port!(self));
-        if has_forgotten && self.repair.begin_for_older_copy(node, &mut port!(self)) {
+        if has_forgotten && self.repair_older_copy() {
+            let text = format!(
+                "node {} remembers more than the log of shard {} has: it is an older copy, or its disk has lost flushed \
+                 writes. The shard takes no part until all nodes have told it what it may have promised",
+                node.0, self.settings.shard
+            );
+            self.io.warnings.news("older copy", text);
+        }
+    }
+
+    /// Begins the repair of an older copy. Returns `false` if a repair asks about all groups already.
+    pub(super) fn repair_older_copy(&mut self) -> bool {
+        let has_begun = self.repair.begin_for_older_copy(&port!(self));
+        if has_begun {
             self.withdraw();
         }
+        has_begun
     }
 
     /// The conflict because of which this shard keeps its copy and takes no part.
@@ -60,12 +82,13 @@ impl Shard {
     }
 
     fn withdraw(&mut self) {
-        self.update_peers_port();
+        self.update_ports();
         self.groups.for_each(|group| group.withdraw(&mut self.io));
     }
 
-    /// Tells the send queues whether the replicas may send, and which position goes with their messages.
-    pub(super) fn update_peers_port(&mut self) {
+    /// Tells the ports whether the replicas may lead and send, and which position goes with their messages.
+    pub(super) fn update_ports(&mut self) {
+        self.io.is_log_set_aside = self.is_set_aside();
         self.io.peers.is_muted = !self.takes_part();
         self.io.peers.position = self.witness.position_to_tell().filter(|_| !self.repair.is_older_copy());
     }

@@ -7,7 +7,7 @@ use ringraft_raft::{EntryId, GroupId, Message, NodeId, QuiescedStep};
 
 use super::port::{ShardPort, port};
 use super::resources::on_stranded;
-use super::witness::Conflicts;
+use super::witness::{Conflicts, Witness};
 use super::{Shard, links};
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
@@ -53,7 +53,7 @@ impl Shard {
             match parsed.kind {
                 FrameKind::Report => self.tagged_message(from, Tagged::read(&parsed)?),
                 FrameKind::TransferWish => self.control.gossip.on_transfer_request(parsed.head, &port!(self)),
-                _ => replica_frame(from, &parsed, &mut self.witness.conflicts, &mut port!(self)),
+                _ => replica_frame(from, &parsed, &mut self.witness, &mut port!(self)),
             }?;
             if let Some(conflict) = self.io.conflict.take() {
                 self.keep_copy(conflict);
@@ -108,10 +108,11 @@ impl Shard {
 fn replica_frame(
     from: NodeId,
     parsed: &Frame<'_>,
-    conflicts: &mut Conflicts,
+    witness: &mut Witness,
     shard: &mut ShardPort<'_>,
 ) -> Result<(), PeerError> {
     let Frame { head, tail, .. } = *parsed;
+    let conflicts = &mut witness.conflicts;
     match parsed.kind {
         FrameKind::Raft => raft_message(from, &wire::view_peer_message(head)?, conflicts, shard),
         FrameKind::Append => {
@@ -137,6 +138,7 @@ fn replica_frame(
             let piece = wire::view_snapshot_piece(head)?;
             let last = EntryId { term: piece.last_term, index: piece.last_index };
             with_replica(piece.group, shard, |replica, io| match conflicts.check_snapshot(replica, last) {
+                Ok(()) if witness.snapshots.hold(from, &piece) => {}
                 Ok(()) => replica.on_snapshot_piece(from, &piece, tail, io),
                 Err(conflict) => io.conflict = Some(conflict),
             })

@@ -8,7 +8,7 @@ use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome, Sna
 use ringraft_wal::mem::MemDisk;
 
 /// A snapshot every few dozen entries, in chunks of one block.
-fn eager() -> SnapshotSettings {
+pub(crate) fn eager() -> SnapshotSettings {
     SnapshotSettings {
         identity: 7,
         log_bytes: 8 << 10,
@@ -26,7 +26,7 @@ fn key(number: u32) -> String {
 }
 
 /// Writes `count` values of 100 bytes, each acknowledged.
-fn write(cluster: &mut Cluster, from: u32, count: u32) {
+pub(crate) fn write(cluster: &mut Cluster, from: u32, count: u32) {
     let group = group_of("{k}");
     for number in from..from + count {
         let leader = cluster.leader(group);

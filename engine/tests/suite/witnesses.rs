@@ -1,9 +1,15 @@
 //! A shard that starts hears its witnesses before it takes part, and believes one that remembers more than its log has.
 
+use std::sync::Arc;
+
+use ringraft_engine::ports::promise_record::PromiseRecord;
+use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::shard::board::{NodeBoard, Save};
 use ringraft_net::wire::{LogPosition, PROTOCOL_VERSION, Testimony};
 use ringraft_raft::NodeId;
 
-use crate::cluster::{Cluster, put, start_with};
+use crate::cluster::{Cluster, Node, group_of, put, start_with};
+use crate::snapshots::{eager, write};
 
 /// The election timeout of the test cluster.
 const TIMEOUT_TICKS: u32 = 10;
@@ -23,7 +29,7 @@ fn with_a_restarted_follower() -> (Cluster, [u64; 3]) {
 
 fn link(cluster: &mut Cluster, node: u64, to: u64, remembered: Option<LogPosition>) {
     let shard = &mut cluster.nodes[node as usize - 1].shard;
-    shard.peer_testifies(NodeId(to), &Testimony { remembered, ..Testimony::default() });
+    shard.peer_testifies(NodeId(to), &Testimony { remembered, ..Testimony::default() }, None);
     shard.peer_connected(NodeId(to), PROTOCOL_VERSION);
 }
 
@@ -77,4 +83,77 @@ fn a_late_witness_is_believed_although_the_log_has_grown_past_what_it_remembers(
 
     link(&mut cluster, follower, third, remembered);
     assert!(is_asking(&cluster, follower));
+}
+
+#[test]
+fn the_only_voter_of_a_group_does_not_lead_on_an_older_copy() {
+    let mut cluster = Cluster::founded(2, 1, SnapshotSettings::default());
+    assert_eq!(cluster.leader(0), 1);
+    cluster.crash(2);
+
+    let remembered = position(&cluster, 1, 1);
+    link(&mut cluster, 1, 2, remembered);
+    cluster.tick(10 * TIMEOUT_TICKS);
+    assert!(is_asking(&cluster, 1) && !follows(&cluster, 1));
+}
+
+#[test]
+fn a_lone_write_is_told_to_the_followers_before_its_reply() {
+    let mut cluster = Cluster::with_groups(3, 1);
+    let leader = cluster.leader(0);
+    store_records(&mut cluster);
+    cluster.tick(TIMEOUT_TICKS);
+
+    assert!(cluster.ask(leader, &put("key", "value")).is_some());
+    let follower = &cluster.nodes[leader as usize % 3].shard;
+    assert_eq!(follower.testimony_for(NodeId(leader)).remembered, position(&cluster, leader, 0));
+}
+
+#[test]
+fn an_older_copy_knows_that_it_is_one_after_a_restart_without_its_witness() {
+    let (mut cluster, [follower, leader, third]) = with_a_restarted_follower();
+    cluster.crash(third);
+    let remembered = position(&cluster, follower, 1);
+    link(&mut cluster, follower, leader, remembered);
+
+    let records = store_records(&mut cluster);
+    cluster.nodes[follower as usize - 1].settings.promises = records[follower as usize - 1].clone();
+    cluster.crash(leader);
+    cluster.restart(follower);
+    assert!(is_asking(&cluster, follower));
+}
+
+#[test]
+fn a_replica_that_was_cut_off_takes_no_snapshot_before_it_has_dialed_all_peers() {
+    let mut cluster = Cluster::with(3, eager());
+    let group = group_of("{k}");
+    let leader = cluster.leader(group);
+    let [away, third] = [leader % 3 + 1, (leader + 1) % 3 + 1];
+    cluster.cut = vec![(leader, away), (third, away)];
+    for peer in [leader, third] {
+        cluster.nodes[away as usize - 1].shard.peer_disconnected(NodeId(peer));
+    }
+    write(&mut cluster, 0, 300);
+    cluster.tick(TIMEOUT_TICKS);
+
+    cluster.cut.clear();
+    link(&mut cluster, away, leader, None);
+    cluster.tick(3 * TIMEOUT_TICKS);
+    let installed = |cluster: &Cluster| cluster.nodes[away as usize - 1].shard.snapshots_installed();
+    assert_eq!(installed(&cluster), 0);
+
+    cluster.tick(3 * TIMEOUT_TICKS);
+    assert!(installed(&cluster) > 0, "a peer that stays away holds nothing up for long");
+}
+
+/// Lets each node store its `promises.json`, and returns these.
+fn store_records(cluster: &mut Cluster) -> Vec<PromiseRecord> {
+    let store = |node: &mut Node| {
+        let mut board = NodeBoard::new(Arc::clone(node.shard.topology()));
+        node.shard.exchange(&mut board);
+        board.on_saved(Save::Promises(board.promises().clone()));
+        node.shard.exchange(&mut board);
+        board.promises().clone()
+    };
+    cluster.nodes.iter_mut().map(store).collect()
 }

@@ -83,7 +83,8 @@ pub enum ConflictCause {
     OtherEntries = 0,
     /// The leader's state has another hash after the same entry.
     OtherState = 1,
-    /// An older copy of a node has voted, and the leader has only a snapshot, which cannot be compared with the entries.
+    /// An older copy of a node has voted, and the entries cannot be compared: the leader sends only a snapshot, or
+    /// has moved the replica away.
     NotComparable = 2,
 }
 

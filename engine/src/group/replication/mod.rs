@@ -187,9 +187,10 @@ impl Replication {
         self.core.role() != Role::Leader && membership.voters() == [self.core.config().id] && !membership.is_joint()
     }
 
-    /// Ticks the core. The only voter of a group is not ticked while it has no space to lead, because it would win at once.
-    pub(super) fn tick(&mut self, storage: &Storage) {
-        if !self.would_elect_itself() || storage.has_space_to_lead() {
+    /// Ticks the core. The only voter of a group is not ticked while its log has no space or is set aside, because it
+    /// would win at once.
+    pub(super) fn tick(&mut self, storage: &Storage, is_log_set_aside: bool) {
+        if !self.would_elect_itself() || storage.has_space_to_lead() && !is_log_set_aside {
             self.core.tick();
         }
     }

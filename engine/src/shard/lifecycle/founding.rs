@@ -48,7 +48,7 @@ impl Founding {
     /// Starts the first election of each brand-new group that this node should lead, without waiting for a timeout.
     pub(in crate::shard) fn first_elections(&self, shard: &mut ShardPort<'_>) {
         // A node that should not lead leaves its groups to the timeouts of the others.
-        if shard.ticks != self.elections_tick || shard.settings.leader_priority == 0 {
+        if shard.ticks != self.elections_tick || shard.settings.leader_priority == 0 || shard.io.is_log_set_aside {
             return;
         }
         for group in shard.groups.ids() {

@@ -87,6 +87,7 @@ impl Replicas {
         &mut self,
         leaders: &Leaders,
         is_lost: impl Fn(GroupId) -> bool,
+        may_drop: bool,
         shard: &mut ShardPort<'_>,
     ) {
         let (topology, me) = (&shard.settings.topology, shard.settings.node);
@@ -99,7 +100,9 @@ impl Replicas {
                     let text = format!("this node cannot take group {} yet: {error}", group.0);
                     shard.io.warnings.state("creating replicas", text);
                 }
-                (false, true) if let Some(proof) = rules::proof_of_removal(leaders.view_of_other(group, me), me) => {
+                (false, true)
+                    if may_drop && let Some(proof) = rules::proof_of_removal(leaders.view_of_other(group, me), me) =>
+                {
                     // This fails while the replica is in contact with a leader, or if its log extends beyond the proof.
                     _ = self.drop(group.0, proof, shard);
                 }

@@ -52,6 +52,9 @@ impl Shard {
         let mut shard = Self { repair, ..Self::new(settings, groups, wal, disk) };
         shard.replicas.note_leftovers(files.into_iter(), &shard.groups);
         shard.scrub.is_urgent = has_skipped;
+        if shard.witness.is_older_copy() {
+            shard.repair_older_copy();
+        }
         Ok(shard)
     }
 
@@ -86,7 +89,7 @@ impl Shard {
         let has_renewed_promises = self.repair.advance(&mut port!(self));
         if has_renewed_promises {
             self.witness.on_promises_renewed(&port!(self));
-            self.update_peers_port();
+            self.update_ports();
         }
     }
 

@@ -107,9 +107,9 @@ impl Repair {
         Self { stage: (is_log_new || !lost.is_empty()).then_some(stage), lost, is_log_new, ..Self::default() }
     }
 
-    /// Begins to ask about all groups, because `witness` remembers more of the log than it has. Returns `false` if the
+    /// Begins to ask about all groups, because a witness remembers more of the log than it has. Returns `false` if the
     /// shard asks about all of them already.
-    pub(super) fn begin_for_older_copy(&mut self, witness: NodeId, shard: &mut ShardPort<'_>) -> bool {
+    pub(super) fn begin_for_older_copy(&mut self, shard: &ShardPort<'_>) -> bool {
         if self.is_log_new || self.is_older_copy() {
             return false;
         }
@@ -122,13 +122,6 @@ impl Repair {
         self.stage = Some(Stage::Asking { inquiry, missing: Vec::new(), uncovered: None });
         self.lost = shard.groups.ids().filter(|group| shard.groups.get(*group).is_none()).collect();
         self.is_of_older_copy = true;
-
-        let text = format!(
-            "node {} remembers more than the log of shard {} has: it is an older copy, or its disk has lost flushed \
-             writes. The shard takes no part until all nodes have told it what it may have promised",
-            witness.0, shard.settings.shard
-        );
-        shard.io.warnings.news("older copy", text);
         true
     }
 

@@ -129,7 +129,7 @@ impl Conflicts {
 
     /// Doubts the leaders of all groups that `voter` is a member of, because an older copy of that node has voted. It
     /// has `elected_in` some of them a leader that has committed entries.
-    pub(super) fn doubt(&mut self, voter: NodeId, elected_in: &[u32], shard: &ShardPort<'_>) {
+    pub(in crate::shard) fn doubt(&mut self, voter: NodeId, elected_in: &[u32], shard: &ShardPort<'_>) {
         self.abstaining.retain(|group| self.doubted.contains_key(group));
         self.abstaining.extend(elected_in.iter().filter(|group| shard.groups.lives_here(GroupId(**group))));
 
@@ -152,6 +152,12 @@ impl Conflicts {
         if self.doubted.get(&group).is_some_and(|doubted| *doubted <= index) {
             self.doubted.remove(&group);
         }
+    }
+
+    /// The conflict that the first doubted group for which `is_meant` holds would have.
+    pub(in crate::shard) fn first_doubt(&self, is_meant: impl Fn(GroupId) -> bool) -> Option<Conflict> {
+        let (&group, &index) = self.doubted.iter().find(|(group, _)| is_meant(GroupId(**group)))?;
+        Some(Conflict { group, index, cause: ConflictCause::NotComparable })
     }
 
     /// Checks that a snapshot which ends with `last` may replace the log of `replica`.

@@ -26,6 +26,7 @@
 //!   which the next start would judge it.
 
 mod conflicts;
+mod held_snapshots;
 mod memory;
 
 use std::collections::BTreeSet;
@@ -35,6 +36,7 @@ use ringraft_raft::{HardState, NodeId};
 use ringraft_wal::Wal;
 
 pub(super) use self::conflicts::Conflicts;
+use self::held_snapshots::HeldSnapshots;
 use self::memory::Memory;
 use super::groups::Groups;
 use super::port::ShardPort;
@@ -47,13 +49,16 @@ use crate::ports::promise_record::{Absence, LogRecord, PromiseRecord};
 #[derive(Debug)]
 pub(super) struct Witness {
     memory: Memory,
+    pub(super) snapshots: HeldSnapshots,
     pub(super) conflicts: Conflicts,
     /// What the node's record on the disk says of them.
     saved_conflicts: Conflicts,
 
     log: LogRecord,
-    /// The node's record has `log` on the disk, as far as that decides which positions a peer may know.
+    /// The node's record on the disk has the generation of `log`.
     is_log_saved: bool,
+    /// The peers that are back, while the record on the disk may still say that they were told no higher position.
+    returned: BTreeSet<NodeId>,
     /// This shard's part of the node's record, as it was last put on the board.
     published: Option<(LogRecord, Conflicts)>,
 
@@ -66,6 +71,7 @@ pub(super) struct Witness {
     elected_in: BTreeSet<u32>,
     /// The newest batch with records that this process has made durable.
     written: Option<u64>,
+    written_tick: u64,
     /// The highest generation in any testimony.
     testified_generation: u64,
 
@@ -94,11 +100,14 @@ impl Witness {
             start_votes: votes(groups),
             log,
             is_log_saved,
+            returned: BTreeSet::new(),
             published: None,
             elected_in: BTreeSet::new(),
             written: None,
+            written_tick: 0,
             testified_generation: 0,
             testified: BTreeSet::new(),
+            snapshots: HeldSnapshots::default(),
             waited_ticks: settings.others().next().map(|_| 0),
         }
     }
@@ -106,6 +115,11 @@ impl Witness {
     /// Notes that the shard has discarded its log, and runs on a new one.
     pub(super) fn on_log_discarded(&mut self) {
         self.conflicts.on_log_discarded();
+    }
+
+    /// Whether a witness has shown, also to an earlier process, that the log lacks promises.
+    pub(super) fn is_older_copy(&self) -> bool {
+        self.log.is_older_copy
     }
 
     /// Whether the shard still waits for the testimonies of its peers.
@@ -135,11 +149,6 @@ impl Witness {
 
     /// Takes the testimony of `node`, before its link counts as up. Returns whether this shard has forgotten something.
     pub(super) fn on_testimony(&mut self, node: NodeId, testimony: &Testimony, shard: &ShardPort<'_>) -> bool {
-        // The peer may have forgotten something too, and may have voted since.
-        if testimony.voted_from.is_some_and(|position| rules::has_forgotten(position, self.memory.of(node))) {
-            self.conflicts.doubt(node, &testimony.elected_in, shard);
-        }
-
         // The log may have grown past the testimony since, so compare it with the most that this peer can have been told.
         let told_at_most = match self.log.absent.get(&node.0) {
             Some(absence) => absence.since,
@@ -148,26 +157,34 @@ impl Witness {
         };
         let remembered = testimony.remembered;
         self.testified_generation = self.testified_generation.max(remembered.unwrap_or_default().generation);
-        rules::has_forgotten(told_at_most, remembered)
+        let has_forgotten = rules::has_forgotten(told_at_most, remembered);
+        self.log.is_older_copy |= has_forgotten;
+        has_forgotten
     }
 
     /// Notes that the link to `node` is up. While the shard `is_asking`, it still needs to know who was absent.
-    pub(super) fn on_link(&mut self, node: NodeId, is_asking: bool, shard: &ShardPort<'_>) {
+    pub(super) fn on_link(&mut self, node: NodeId, is_asking: bool, shard: &mut ShardPort<'_>) {
         self.testified.insert(node);
         if !is_asking && self.log.absent.remove(&node.0).is_some() {
-            self.is_log_saved = false;
+            self.returned.insert(node);
         }
+        shard.io.peers.withhold_position(node, self.returned.contains(&node));
         self.end_wait_if_over(shard);
     }
 
-    /// Notes that the batch `sequence`, which has records, is durable.
-    pub(super) fn on_durable(&mut self, sequence: u64) {
+    /// Notes that the batch `sequence`, which has records, is durable. Returns whether to tell the peers at once.
+    ///
+    /// A leader sends nothing after its own flush. Under load the next message or tick tells its position, because a
+    /// send for each flush would wake every follower twice in a round.
+    pub(super) fn on_durable(&mut self, sequence: u64, tick: u64) -> bool {
         self.written = Some(sequence);
+        std::mem::replace(&mut self.written_tick, tick) + 1 < tick
     }
 
     /// Begins a generation above all that the peers remember, because the log again holds all that the shard has promised.
     pub(super) fn on_promises_renewed(&mut self, shard: &ShardPort<'_>) {
         self.log.generation = self.log.generation.max(self.testified_generation).saturating_add(1);
+        self.log.is_older_copy = false;
         self.log.absent.clear();
         self.is_log_saved = false;
 
@@ -196,6 +213,11 @@ impl Witness {
             *ticks += 1;
         }
         self.end_wait_if_over(shard);
+
+        // The wait of a start holds snapshots back by itself.
+        if !self.is_waiting() {
+            self.snapshots.tick(shard);
+        }
 
         self.note_absent_peers(shard);
     }
@@ -247,14 +269,18 @@ impl Witness {
         record: &mut PromiseRecord,
         is_saved: bool,
         has_replaced: bool,
-        settings: &ShardSettings,
+        shard: &mut ShardPort<'_>,
     ) {
+        let settings = shard.settings;
         let is_published =
             self.published.as_ref().is_some_and(|(log, conflicts)| *log == self.log && *conflicts == self.conflicts);
         if is_published {
             if is_saved {
                 self.is_log_saved = true;
                 self.saved_conflicts.clone_from(&self.conflicts);
+                for node in std::mem::take(&mut self.returned) {
+                    shard.io.peers.withhold_position(node, false);
+                }
             }
             return;
         }

@@ -67,7 +67,7 @@ mod tests {
     );
 
     fn golden() -> String {
-        format!(r#"{{"record":{RECORD},"digest":"0000000000000000"}}"#)
+        format!(r#"{{"record":{RECORD},"digest":"09a7ccd691a8ee23"}}"#)
     }
 
     #[test]

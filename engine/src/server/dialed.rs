@@ -475,7 +475,8 @@ mod tests {
     /// Dials the next name, whose one address refuses or not. Returns whether the peer counts as dead.
     fn dial(sender: &mut Sender<()>, is_refused: bool) -> bool {
         let (name, addresses) = (sender.next_name(), VecDeque::new());
-        let attempt = Attempt { name, addresses, protocol: 0, greeting: None, unrefused: 1, failure: None };
+        let attempt =
+            Attempt { name, addresses, protocol: 0, greeting: None, remembered: None, unrefused: 1, failure: None };
         sender.stage = DialStage::Trying(attempt);
         is_refused && sender.note_closed_port()
     }

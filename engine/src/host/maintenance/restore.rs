@@ -19,9 +19,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use ringraft_access::Access;
 use ringraft_net::slots;
-use ringraft_net::tls::Mode;
 use ringraft_net::wire::items::version_at;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::{Carried, SnapshotMark, SnapshotName};

@@ -81,9 +81,12 @@ fn possible_configurations<'a>(replicas: &Replicas<'a>) -> Vec<&'a ReplicaReport
     // A new replica knows no members until its leader has sent them.
     let informed = || replicas.values().map(|(_, replica)| *replica).filter(|replica| !replica.voters.is_empty());
 
+    // The commit index says which is the newest. `membership_index` is 0 once a snapshot has the configuration.
     let committed = informed().filter(|replica| replica.membership_index <= replica.commit_index);
-    let newest_committed = committed.map(|replica| replica.membership_index).max().unwrap_or(0);
-    informed().filter(|replica| replica.membership_index >= newest_committed).collect()
+    let Some(newest) = committed.max_by_key(|replica| replica.commit_index) else { return informed().collect() };
+
+    let is_newest = |replica: &ReplicaReport| replica.voters == newest.voters && replica.outgoing == newest.outgoing;
+    informed().filter(|replica| is_newest(replica) || replica.membership_index > newest.commit_index).collect()
 }
 
 /// Whether one of the replicas shows the voters of the newest committed configuration. A replica reports only the last

@@ -157,6 +157,17 @@ fn a_joint_configuration_counts_until_its_end_is_committed() {
 }
 
 #[test]
+fn a_configuration_in_a_snapshot_is_newer_than_that_of_a_replica_which_lags() {
+    let mut report = cluster(5, &[FIVE]);
+    for replica in report.shards[..4].iter_mut().map(|shard| &mut shard.groups[0]) {
+        replica.voters = vec![1, 2];
+        (replica.membership_index, replica.commit_index, replica.last_index) = (0, 20, 20);
+    }
+    assert_eq!(survived(&report), Some(0));
+    assert_eq!(survived(&without(report, &[2])), None);
+}
+
+#[test]
 fn the_nodes_of_two_clusters_make_no_majority() {
     let mut report = without(cluster(3, &[&[1, 2, 3]]), &[3]);
     report.shards[0].cluster_id = String::from("a");

@@ -17,7 +17,7 @@ mod sockets;
 mod startup;
 mod supervision;
 mod threads;
-mod users;
+pub mod users;
 mod waiting;
 
 use std::backtrace::{Backtrace, BacktraceStatus};

@@ -165,7 +165,8 @@ impl Reloader {
                 format!("{} MiB, derived from the limit of the cgroup", budget_bytes >> 20),
             ));
         }
-        if let Err(error) = NodeIdentity::check(&read) {
+        let misfit = NodeIdentity::check(&read).err().map(|error| error.to_string());
+        if let Some(error) = misfit.or_else(|| super::users::kept(&read).err().map(|error| error.to_string())) {
             let warning = format!("do not restart this node, it would not start: {error}");
             warn!("{warning}");
             reloaded.changed.push((String::from(RELOAD_WARNING), warning));

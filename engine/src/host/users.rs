@@ -16,7 +16,7 @@ use crate::data_dir::layout::ACCESS as NAME;
 ///
 /// # Errors
 /// The file cannot be read, or access control is enforced and this node cannot authenticate users.
-pub(super) fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError> {
+pub fn kept(config: &ValidNodeConfig) -> Result<Option<Access>, HostError> {
     let text = match std::fs::read(config.data_dir.join(NAME)) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

@@ -262,6 +262,24 @@ fn with_permissions_off_a_removed_user_is_refused_and_the_status_says_who_is_not
     secured.allows("ada", "put key 1");
 }
 
+#[test]
+fn a_configuration_without_tls_fails_its_check_where_permissions_are_on() {
+    let secured = Secured::start();
+    let access = secured.cluster.data_directory(1).join("access.json");
+    let is_stored = || std::fs::read_to_string(&access).ok().filter(|text| text.contains("ada"));
+    eventually(TIMEOUT, is_stored).expect("the users are stored");
+
+    let mut check = Command::new(binary());
+    check.args(["config", "show"]);
+    let flags = secured.cluster.arguments(1).into_iter().skip(1);
+    let is_setting =
+        |flag: &String| !["--tls", "--first-users", "--stop-on-stdin-end"].iter().any(|other| flag.starts_with(other));
+    let output = check.args(flags.filter(is_setting)).output().expect("the binary runs");
+
+    let said = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.code() == Some(1) && said.contains("have limited permissions"), "{said}");
+}
+
 /// The audit log records all these events, and only its owner can read it.
 fn check_audit_log(secured: &Secured) {
     let read = |node| {

@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
 use ringraft_engine::config::{Format, NodeArgs, SETTINGS, ValidNodeConfig, default_file};
 use ringraft_engine::host::reload::RELOAD_WARNING;
+use ringraft_engine::host::{self, HostError};
 use ringraft_engine::identity::{IdentityError, NodeIdentity};
 use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
 use ringraft_net::wire::{AdminReply, AdminRequest};
@@ -205,7 +206,12 @@ fn check(arguments: &Check) -> Result<CommandOutcome> {
 
 /// Says why, if the data directory holds a node that cannot start with this configuration.
 fn misfit(config: &ValidNodeConfig) -> Option<String> {
-    match NodeIdentity::check(config).err()? {
+    let Err(error) = NodeIdentity::check(config) else {
+        let refusal = host::users::kept(config).err().filter(|error| matches!(error, HostError::Users { .. }));
+        return refusal.map(|error| format!("a node would not start here: {error}"));
+    };
+
+    match error {
         IdentityError::NotInitialised { path } if path == config.data_dir => None, // the node may be still to come
         // Only the node's user can read the directory, and a start finishes a change of shards that was interrupted.
         IdentityError::Io { .. } => None,

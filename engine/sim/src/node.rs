@@ -110,6 +110,8 @@ pub(crate) struct SimNode {
     pub(crate) promises: PromiseRecord,
     /// The losses of flushed writes that no peer is to notice. Each gives the node's logs another id.
     pub(crate) unwitnessed_losses: u64,
+    /// The operator has discarded a log that the node kept as a last copy, and the repair is not complete.
+    pub(crate) has_discarded_copy: bool,
     /// An earlier state of the node's files, which it will be put back to.
     pub(crate) copy: Option<Box<NodeCopy>>,
     /// The contents of the node's file `BUDGET`.
@@ -191,6 +193,7 @@ impl SimNode {
             protocol: None,
             promises: PromiseRecord::default(),
             unwitnessed_losses: 0,
+            has_discarded_copy: false,
             copy: None,
             budget_before: 0,
             trouble: DiskTrouble::default(),

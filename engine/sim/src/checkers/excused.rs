@@ -33,6 +33,8 @@
 //!   volumes are large and budgets hold the data.
 //! - `placement` judges a move for balance only if two nodes have disagreed for seconds in which nothing hindered them
 //!   and no process ended. Its share is not counted.
+//! - A replica may keep its copy because it cannot compare it, once another node has lost flushed writes. The operator
+//!   then discards that log, and the node counts as damaged until it is repaired.
 //! - `witnesses` judges a start only if nothing hinders the nodes from then on. Its share is not counted.
 //! - `readiness` is excused once messages have travelled outside connections, which TCP does not allow. A replica need
 //!   then only reach the leader's term.

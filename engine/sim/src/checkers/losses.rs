@@ -72,6 +72,8 @@ pub(crate) struct Losses {
     put_back: BTreeSet<(usize, usize)>,
     /// Nodes that have lost writes, until all witnesses have been heard. They may lack records that are in no view.
     suspects: BTreeSet<usize>,
+    /// Nodes that have ever lost writes.
+    ever_suspects: BTreeSet<usize>,
 }
 
 impl Losses {
@@ -79,6 +81,7 @@ impl Losses {
     pub(crate) fn lie(&mut self, node: usize) {
         self.lied.insert(node);
         self.suspects.insert(node);
+        self.ever_suspects.insert(node);
     }
 
     /// Whether the node's disk lost flushed writes and some shard has not been opened since.
@@ -114,6 +117,12 @@ impl Losses {
     pub(super) fn on_put_back(&mut self, node: usize, shards: u16) {
         self.put_back.extend((0..usize::from(shards)).map(|shard| (node, shard)));
         self.suspects.insert(node);
+        self.ever_suspects.insert(node);
+    }
+
+    /// Whether another node than this one has ever lost flushed writes.
+    pub(super) fn has_other_loser(&self, node: usize) -> bool {
+        self.ever_suspects.iter().any(|other| *other != node)
     }
 
     /// Whether this is the first start of a shard since its node was put back.

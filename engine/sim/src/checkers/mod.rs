@@ -113,6 +113,7 @@ use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
 use ringraft_engine::shard::inspect::EntryRecord;
 use ringraft_engine::topology::Topology;
+use ringraft_net::wire::{Conflict, ConflictCause};
 use ringraft_raft::{EntryId, HardState, Membership, NodeId};
 use ringraft_wal::record;
 
@@ -259,7 +260,10 @@ impl Checkers {
         let Some(machine) = nodes[node].process.as_ref().and_then(|process| process.shard(shard)) else {
             return Ok(ShardFindings::default());
         };
-        if let Some(conflict) = machine.conflict() {
+        // No write is ever lost here. But a replica cannot know that, if another node has forgotten something and voted.
+        let is_unsure =
+            |conflict: &Conflict| conflict.cause == ConflictCause::NotComparable && self.losses.has_other_loser(node);
+        if let Some(conflict) = machine.conflict().filter(|conflict| !is_unsure(conflict)) {
             let seen = format!("node {} shard {shard} keeps its copy: {conflict:?}", node + 1);
             return Err(Violation::new("no leader contradicts a replica", seen));
         }

@@ -75,11 +75,14 @@ impl World {
         let is_due =
             sim_node.process.as_ref().and_then(|process| process.shard(0)).is_some_and(|first| first.ticks() % 16 == 0);
         let runs = sim_node.state == SimNodeState::Running && sim_node.repairs.is_empty();
-        if !self.plan.repairs || shard > 0 || !is_due || !runs || sim_node.lost != Some(Lost::Damaged) {
+        let keeps_copy = sim_node.process.iter().flat_map(Process::shards).any(|shard| shard.conflict().is_some());
+        let heals = (self.plan.repairs || sim_node.has_discarded_copy) && !keeps_copy;
+        if !heals || shard > 0 || !is_due || !runs || sim_node.lost != Some(Lost::Damaged) {
             return Ok(());
         }
         if sim_node.media.iter_mut().all(crate::disk::Medium::is_whole) {
             sim_node.lost = None;
+            sim_node.has_discarded_copy = false;
             sim_node.damaged_groups.clear();
             self.statistics.nodes_healed += 1;
             self.note(format_args!("n{} is healed", node + 1));

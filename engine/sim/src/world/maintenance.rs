@@ -137,6 +137,9 @@ impl World {
     /// After a tick: does what the repair of a shard waits for.
     pub(super) fn follow_repair(&mut self, node: usize, incarnation: u32, shard: usize) -> Checked {
         let Some(host) = self.nodes[node].host(incarnation, shard) else { return Ok(()) };
+        if host.server.shard().conflict().is_some() {
+            return self.discard_kept_copy(node, shard);
+        }
         let Some(asked) = host.server.shard_mut().repair_step() else {
             return match self.nodes[node].repairs.contains_key(&shard) {
                 true => self.crashes(node, AT_TICK_PER_MILLION).map(drop),

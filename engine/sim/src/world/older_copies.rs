@@ -3,12 +3,14 @@
 //! Invariant: a node that is put back counts against the budget of lost nodes until it has all that it had promised.
 //! If no witness tells it of its loss, `lies.rs` keeps it from voting, as after a lying disk.
 
+use ringraft_engine::data_dir::Task;
+
 use super::World;
 use crate::checkers::Checked;
 use crate::disk::{Medium, ProcessEnding};
 use crate::events::Event;
 use crate::nemesis::{FaultAction, FaultTarget};
-use crate::node::{NodeCopy, SimNode};
+use crate::node::{LAYOUT, Lost, NodeCopy, SimNode};
 
 impl World {
     /// Copies a node, and schedules its return to that copy.
@@ -52,6 +54,28 @@ impl World {
         self.statistics.copies_put_back += 1;
         self.note(format_args!("n{} is put back to its copy of {} us", node + 1, copy.taken_us));
         copy.restore(&mut self.nodes[node]);
+        Ok(())
+    }
+
+    /// Does what the manual tells the operator of a shard that keeps its copy: discards its log, and restarts the node.
+    pub(super) fn discard_kept_copy(&mut self, node: usize, shard: usize) -> Checked {
+        let groups = (shard as u32..self.plan.groups).step_by(self.nodes[node].media.len());
+        self.nodes[node].lost = Some(Lost::Damaged);
+        self.nodes[node].damaged_groups.extend(groups);
+
+        // Two nodes without their logs would wait for each other.
+        let is_other_repairing =
+            (0..self.plan.nodes).any(|other| other != node && self.nodes[other].has_discarded_copy);
+        let is_marked =
+            LAYOUT.shard(shard as u16, &self.nodes[node].directory).is_discarded(&self.nodes[node].directory);
+        if is_other_repairing || is_marked {
+            return Ok(());
+        }
+
+        self.note(format_args!("n{} shard {shard} keeps its copy, and the operator discards it", node + 1));
+        self.nodes[node].has_discarded_copy = true;
+        self.carry_out(node, Task::Discard(shard as u16))?;
+        self.stop_gracefully(node, 10_000);
         Ok(())
     }
 }

@@ -415,13 +415,15 @@ impl fmt::Display for LossReport {
 pub struct LostWritesReport {
     /// The node that holds the writes.
     pub node: u64,
-    /// What that node has found.
+    /// Its shard that keeps the copy.
+    pub shard: u16,
+    /// What that shard has found.
     pub conflict: Conflict,
 }
 
 impl fmt::Display for LostWritesReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { node, conflict: Conflict { group, index, cause } } = self;
+        let Self { node, shard, conflict: Conflict { group, index, cause } } = self;
         match cause {
             ConflictCause::OtherEntries => write!(
                 formatter,
@@ -441,7 +443,7 @@ impl fmt::Display for LostWritesReport {
         }?;
         write!(
             formatter,
-            ". That shard of node {node} keeps its copy and takes no part until you decide. See \"Acknowledged writes were \
+            ". Shard {shard} of node {node} keeps its copy and takes no part until you decide. See \"Acknowledged writes were \
              lost\" in recovery.md"
         )
     }

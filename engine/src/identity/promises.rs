@@ -63,11 +63,11 @@ mod tests {
 
     const RECORD: &str = concat!(
         r#"{"logs":{"0":{"log_id":77,"generation":2,"is_older_copy":false,"absent":{"3":{"since":{"generation":2,"sequence":9},"has_voted":true}}}},"#,
-        r#""doubted":{"4":100},"lost_writes":[{"node":2,"conflict":{"group":4,"index":50,"cause":"other_entries"}}]}"#
+        r#""doubted":{"4":100},"lost_writes":[{"node":2,"shard":0,"conflict":{"group":4,"index":50,"cause":"other_entries"}}]}"#
     );
 
     fn golden() -> String {
-        format!(r#"{{"record":{RECORD},"digest":"09a7ccd691a8ee23"}}"#)
+        format!(r#"{{"record":{RECORD},"digest":"a71fdb3abd795d99"}}"#)
     }
 
     #[test]

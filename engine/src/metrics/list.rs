@@ -251,7 +251,7 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_lost_writes_holder", Node(|node| node.largest(|shard| shard.status.lost_writes.first().map_or(0, |lost| lost.node))),
         "The id of a node that holds acknowledged writes which the others have lost; 0 if there is none."),
     metric("ringraft_repairs_total", Node(|node| node.sum(|shard| shard.status.counters.repairs)),
-        "Repairs of shards that were completed: check the disk."),
+        "Repairs of shards that were completed: check the disk, unless the node was put back to an older copy."),
 
     metric("ringraft_memory_used_bytes", Node(|node| node.largest(|shard| shard.status.room.memory_bytes)),
         "Memory that counts against the budget: data, indexes, sessions, caches, snapshots under way and connections."),

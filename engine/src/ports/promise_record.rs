@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::slots::shard_of_group;
 use ringraft_net::status_report::LostWritesReport;
 use ringraft_net::wire::LogPosition;
 use serde::{Deserialize, Serialize};
@@ -20,9 +21,9 @@ pub struct PromiseRecord {
 }
 
 impl PromiseRecord {
-    /// Whether `node` keeps its copy of a group for which `is_meant` holds.
-    pub(crate) fn keeps_copy(&self, node: u64, is_meant: impl Fn(u32) -> bool) -> bool {
-        self.lost_writes.iter().any(|lost| lost.node == node && is_meant(lost.conflict.group))
+    /// Whether `shard` of `node` keeps its copy. The group decides, because the number of `shards` may have changed.
+    pub(crate) fn keeps_copy(&self, node: u64, shard: u16, shards: u16) -> bool {
+        self.lost_writes.iter().any(|lost| lost.node == node && shard_of_group(lost.conflict.group, shards) == shard)
     }
 }
 

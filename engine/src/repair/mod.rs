@@ -14,7 +14,7 @@ pub(crate) use self::snapshots::{Unloaded, is_bad_block, load_dir, read_file};
 use crate::config::NodeConfig;
 use crate::data_dir::disk::{self, OnDisk};
 use crate::data_dir::{Layout, Task, next_steps};
-use crate::identity::{IdentityError, NodeIdentity, is_of_one_node};
+use crate::identity::{IdentityError, NodeIdentity, is_of_one_node, promises};
 use crate::topology::Topology;
 
 /// Why a node cannot be prepared for a repair.
@@ -61,6 +61,14 @@ pub struct StoppedNode {
 }
 
 impl StoppedNode {
+    /// Whether a shard keeps its copy, because it holds acknowledged writes that the other nodes have lost.
+    ///
+    /// # Errors
+    /// `promises.json` is damaged or cannot be read.
+    pub fn holds_lost_writes(&self, shard: u16) -> Result<bool, RepairError> {
+        Ok(promises::read(&self.layout.data)?.keeps_copy(self.config.id, shard, self.shards()))
+    }
+
     /// Locks the node. `wal_directory` is needed if the log is outside the data directory.
     ///
     /// # Errors

@@ -122,7 +122,9 @@ fn a_node_keeps_its_log_when_the_others_have_lost_committed_entries() {
     assert_eq!(eventually(START_TIMEOUT, || cluster.exit_status(whole)).expect("it stops").code(), Some(65));
     assert!(cluster.log_tail(whole).contains("that the other nodes have lost"), "{}", cluster.log_tail(whole));
 
-    // The remedy of the manual.
+    // The remedy of the manual, which must name the shard.
+    expect(0, &[&data.to_string_lossy()], "`--shard 0` discards them");
+    assert!(!data.join("wal/shard-0/REPAIRING").exists());
     expect(0, &[&data.to_string_lossy(), "--shard", "0"], "");
     cluster.start_node(whole).unwrap();
     assert_eq!(run(&cluster, &[lagging], &["wait", "--healthy", "--timeout-ms=60000"]).0, Some(0));

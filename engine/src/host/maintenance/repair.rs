@@ -74,11 +74,11 @@ impl HostRepair {
         let command = format!("run `ringraft repair {}{wal_dir}` and start the node", config.data_dir.display());
         let recent =
             disk::since_repair(&self.dirs).filter(|since| *since < Duration::from_millis(config.repair_pause_ms));
-        let is_here = |group: u32| group % u32::from(config.shards) == u32::from(self.shard);
-        let keeps_copy = promises::read(&config.data_dir)?.keeps_copy(config.id, is_here);
+        let keeps_copy = promises::read(&config.data_dir)?.keeps_copy(config.id, self.shard, config.shards);
         let remedy = match (config.repair, recent) {
             _ if keeps_copy => format!(
-                "This log holds acknowledged writes that the other nodes have lost, so copy the data directory. Then {command}"
+                "This log holds acknowledged writes that the other nodes have lost, so copy the data directory. `ringraft repair {}{wal_dir}` says how to discard it",
+                config.data_dir.display()
             ),
             (Repair::Auto, None) => {
                 error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");

@@ -65,7 +65,7 @@ impl Shard {
             instances: self.instances(),
             doubled_nodes: self.io.peers.doubles(self.io.now_us).map(|node| node.0).collect(),
             losses: self.io.losses.latest(),
-            lost_writes: self.witness.conflicts.reports(self.settings.node).collect(),
+            lost_writes: self.witness.conflicts.reports(&self.settings).collect(),
             clients: self.io.clients.open_count() as u64,
             disk_stalled: self.stall.is_stalled(),
             disk_slow: self.fitness.is_disk_slow(),

@@ -66,7 +66,7 @@ impl Conflicts {
         record.doubted.extend(&self.doubted);
 
         record.lost_writes.retain(|lost| !settings.has_group(lost.conflict.group));
-        record.lost_writes.extend(self.reports(settings.node));
+        record.lost_writes.extend(self.reports(settings));
     }
 
     /// The conflict because of which this shard keeps its copy.
@@ -75,10 +75,11 @@ impl Conflicts {
     }
 
     /// All known conflicts, this shard's own first.
-    pub(in crate::shard) fn reports(&self, me: NodeId) -> impl Iterator<Item = LostWritesReport> + '_ {
+    pub(in crate::shard) fn reports(&self, settings: &ShardSettings) -> impl Iterator<Item = LostWritesReport> {
+        let &ShardSettings { node: me, shard, .. } = settings;
         let of_peers = self.of_peers.iter().map(|(node, conflict)| (*node, *conflict));
         let all = self.own.map(|conflict| (me, conflict)).into_iter().chain(of_peers);
-        all.map(|(node, conflict)| LostWritesReport { node: node.0, conflict })
+        all.map(move |(node, conflict)| LostWritesReport { node: node.0, shard, conflict })
     }
 
     /// Begins to keep the copy, because a replica has found `conflict`.
@@ -115,7 +116,7 @@ impl Conflicts {
         let is_open = |replica: &Group| !replica.has_taken_over();
         self.doubted.retain(|group, _| shard.groups.get(GroupId(*group)).is_some_and(is_open));
 
-        let text = self.reports(shard.settings.node).map(|lost| lost.to_string()).collect::<Vec<_>>().join(". Also, ");
+        let text = self.reports(shard.settings).map(|lost| lost.to_string()).collect::<Vec<_>>().join(". Also, ");
         if !text.is_empty() {
             shard.io.warnings.state(TOPIC, text);
         }

@@ -40,6 +40,17 @@ pub(crate) fn run(arguments: &Repair) -> Result<CommandOutcome> {
     for shard in (0..node.shards()).filter(|shard| arguments.shard.is_empty() || arguments.shard.contains(shard)) {
         let damage = node.damage(shard)?;
         println!("shard {shard}: {}", damage.as_deref().unwrap_or("whole"));
+        if node.holds_lost_writes(shard)? {
+            println!(
+                "shard {shard} holds acknowledged writes that the other nodes have lost, and `--shard {shard}` discards them. \
+                 To save them first, see \"Acknowledged writes were lost\" in recovery.md"
+            );
+
+            // Only an operator who names the shard has decided that, even if its log is damaged.
+            if arguments.shard.is_empty() {
+                continue;
+            }
+        }
         if damage.is_some() || !arguments.shard.is_empty() {
             discarded.push(shard);
         }

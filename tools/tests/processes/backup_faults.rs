@@ -5,6 +5,7 @@
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 use std::thread;
@@ -58,6 +59,26 @@ fn a_target_needs_few_operations_and_its_errors_name_it() {
         let expected = format!("cannot write {}/backup.part: {cause}", target.path().display());
         assert!(!is_done && said.contains(&expected) && !said.contains(&address), "{fault}: {said}");
         assert!(names(target.path()).is_empty(), "{fault}");
+    }
+}
+
+#[test]
+fn a_file_that_other_users_can_read_gets_no_backup() {
+    let cluster = TestCluster::start(&shape(1));
+    let address = cluster.address(1);
+    does(&["put", "k", "secret", "--addr", &address]);
+
+    for mode in [0o755, 0o640, 0o604] {
+        // A file that exists ignores the mode that the command asks for, as every file on FAT does.
+        let target = temp_dir();
+        let part = target.path().join("backup.part");
+        fs::write(&part, "").expect("a file");
+        fs::set_permissions(&part, fs::Permissions::from_mode(mode)).expect("its mode");
+
+        let (exit, said) =
+            fails(&["backup", "--addr", &address, "--to", &format!("{}/backup", target.path().display())]);
+        assert!(exit == 1 && said.contains("other users can read"), "{mode:o}: {said}");
+        assert_eq!(fs::read_dir(target.path()).expect("a directory").count(), 0, "{mode:o}");
     }
 }
 

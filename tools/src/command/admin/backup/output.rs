@@ -3,7 +3,7 @@
 //! The *checked* bytes are a valid beginning of a backup. A file may have further bytes after them, which were written ahead.
 //!
 //! Invariants: a pipe gets only checked bytes. A file gets its final name only when all its bytes are checked and durable,
-//! and is removed otherwise.
+//! and is removed otherwise. A file that other users can read gets no bytes.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, IsTerminal, Seek, SeekFrom, Write};
@@ -101,10 +101,18 @@ impl BackupOutput {
         if found.len() > 0 {
             file.set_len(0).map_err(of_target(&part))?;
         }
-        if found.permissions().mode() & 0o044 != 0 {
-            eprintln!("ringraft: warning: the file system lets other users read {}", path.display());
-        }
-        Ok(Self::empty(Some(file), path, part))
+
+        // FAT and CIFS ignore the mode that was asked for, and give every file that of the mount. The output exists
+        // before the check, so that a refusal removes the file.
+        let output = Self::empty(Some(file), path, part);
+        let mode = found.permissions().mode() & 0o777;
+        ensure!(
+            mode & 0o044 == 0,
+            "no backup was written, because other users can read {} (mode {mode:o}): choose another file system, or \
+             mount this one with private files (FAT: umask=077, CIFS: file_mode=0600)",
+            output.part.display()
+        );
+        Ok(output)
     }
 
     fn empty(file: Option<File>, path: PathBuf, part: PathBuf) -> Self {

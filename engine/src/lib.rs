@@ -40,6 +40,7 @@
 
 pub mod address;
 pub mod background;
+pub mod backup;
 pub mod capacity;
 pub mod cluster_health;
 pub mod config;

@@ -215,6 +215,7 @@ impl Goal {
             AdminRequest::Transfer { .. }
             | AdminRequest::Snapshot { .. }
             | AdminRequest::ReadSnapshot { .. }
+            | AdminRequest::Backup(_)
             | AdminRequest::Topology
             | AdminRequest::Reload
             | AdminRequest::Times

@@ -12,7 +12,7 @@ use std::net::IpAddr;
 use std::time::SystemTime;
 
 use ringraft_net::tls::token_of_name;
-use ringraft_net::wire::{AdminCommand, AdminRequest};
+use ringraft_net::wire::{AdminCommand, AdminRequest, BackupStep};
 use serde::Serialize;
 
 use crate::caller::Caller;
@@ -106,8 +106,10 @@ pub fn change(request: &AdminRequest) -> Option<String> {
 fn plain_change(request: &AdminRequest) -> Option<String> {
     Some(match request {
         AdminRequest::Topology | AdminRequest::Times | AdminRequest::Access => return None,
-        AdminRequest::ReadSnapshot { index: 1.., offset: 1.., .. } => return None, // only the first read is audited
-        AdminRequest::ReadSnapshot { group, .. } => format!("make a backup of group {group}"),
+        AdminRequest::Backup(BackupStep::Survey | BackupStep::Progress) => return None,
+        AdminRequest::Backup(BackupStep::Hold { .. }) => String::from("hold the writes for a backup"),
+        AdminRequest::Backup(BackupStep::Pin { snapshots }) => format!("make a backup of {} group(s)", snapshots.len()),
+        AdminRequest::ReadSnapshot { .. } => return None, // only a snapshot that was pinned can be read
         AdminRequest::Transfer { group, to: 0 } => format!("move the leadership of group {group}"),
         AdminRequest::Transfer { group, to } => format!("move the leadership of group {group} to node {to}"),
         AdminRequest::Snapshot { group } => format!("take a snapshot of group {group}"),

@@ -65,6 +65,24 @@ impl RaftCore {
         self.read_index()
     }
 
+    /// Asks a quorum whether this replica still leads. Once [`RaftCore::is_lead_confirmed`], the commit index covers
+    /// everything that was committed before this call. Unlike a read, it does not wait for the read floor.
+    pub fn question_lead(&mut self) -> Result<ReadContext, ReadError> {
+        let round = self.read_index()?;
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.reads.need();
+        }
+        Ok(round)
+    }
+
+    /// Whether this replica still leads in the term of `round`, and a quorum has answered that round.
+    #[must_use]
+    pub fn is_lead_confirmed(&self, round: ReadContext) -> bool {
+        let RoleState::Leader(leader) = &self.role else { return false };
+        let confirmed = rules::confirmed_read_round(leader, self.config.id, self.memberships.current());
+        round.term == self.hard_state.current_term && round.sequence <= confirmed
+    }
+
     /// Lets a round wait this long for the fastest quorum before all members are asked. The host must call
     /// [`RaftCore::ready`] at [`RaftCore::read_deadline_us`]. With 0, the default, every round goes to all.
     pub fn set_read_timeout(&mut self, timeout_us: u64) {

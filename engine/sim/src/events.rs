@@ -67,6 +67,8 @@ pub(crate) enum Event {
     Pipelines,
     /// The client of scripts begins another call.
     Scripts,
+    /// A pause or a timeout of the backups ends.
+    Backups { timer: u64 },
     /// An action of a scenario.
     Act(FaultAction),
     /// The end of a fault.

@@ -150,6 +150,8 @@ pub(crate) struct RunPlan {
     pub(crate) flushes: bool,
     /// A Redis client runs Lua scripts.
     pub(crate) scripts: bool,
+    /// One backup follows the other.
+    pub(crate) backups: bool,
     /// Clients have certificates, and one of them has permissions that change.
     pub(crate) users: bool,
     /// Whether damaged nodes repair themselves, and shards scrub their files.
@@ -221,6 +223,7 @@ impl RunPlan {
 
         plan.commands_per_million = *Random::stream(seed, "commands").pick(&[0, 0, 300_000]);
         plan.flushes = Random::stream(seed, "flushes").chance(150_000);
+        plan.backups = Random::stream(seed, "backups").chance(400_000);
         members::draw(&mut plan);
         if plan.members.is_none() && plan.nodes >= 3 && Random::stream(seed, "lies").chance(400_000) {
             plan.let_disks_lie();
@@ -304,6 +307,7 @@ impl RunPlan {
             commands_per_million: 0,
             flushes: false,
             scripts: false,
+            backups: false,
             users: false,
             repairs: false,
             faults: vec![0; Fault::ALL.len()],

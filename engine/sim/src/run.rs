@@ -4,7 +4,7 @@
 //!   start --> faults and load --> heal a majority, and then all (liveness.rs) --> lift the limits
 //!         --> all nodes get one number of shards --> load with the handicap alone
 //!         --> load until all have caught up --> calls end --> members settle (settle.rs) --> converge
-//!         --> read everything --> watches end --> compare
+//!         --> read everything --> a backup --> watches end --> compare
 //! ```
 //!
 //! Invariant: each phase ends within a bounded simulated time, or the run has found a violation of liveness.
@@ -102,6 +102,7 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     world.settle()?;
     converge(world, false)?;
     probe(world)?;
+    world.demand_backup()?;
     world.end_of_lockers()?;
     converge(world, true)?;
     end_of_watches(world)?;
@@ -124,6 +125,9 @@ fn begin(world: &mut World, script: &[(u64, FaultAction)]) {
     }
     if world.plan.scripts {
         world.events.at(0, Event::Scripts);
+    }
+    if world.plan.backups {
+        world.events.at(1_000_000, Event::Backups { timer: 0 });
     }
     if !world.watchers.is_empty() || !world.lockers.is_empty() {
         world.events.at(0, Event::Watchers);
@@ -415,6 +419,7 @@ fn compare(world: &mut World) -> Checked {
     for group in 0..world.plan.groups {
         let replayed = log_replay::replay(group, archive.entries(group), world.plan.limits)?;
         world.checkers.compare_states(group, &replayed)?;
+        world.checkers.backups.compare(group, &replayed)?;
         logs.insert(group, replayed);
     }
     log_replay::compare(&world.history, &logs)?;

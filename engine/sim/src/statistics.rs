@@ -127,6 +127,10 @@ counters! {
     crashes_in_repairs;
     /// Damaged nodes that became sound again.
     nodes_healed;
+    /// Backups that were completed.
+    backups;
+    /// Attempts of backups that failed.
+    backup_setbacks;
     /// Links established between nodes.
     links;
     /// Links closed because of damaged or foreign frames.

@@ -1,4 +1,4 @@
-//! Chooses the pace of copies while a node has clients: of backups, and of snapshots for other nodes.
+//! Chooses the pace of copies: of backups, and of snapshots for other nodes.
 //!
 //! # The problem
 //!
@@ -42,7 +42,7 @@ const RISE_BYTES: u64 = 40 << 20;
 pub struct CopyLimits {
     /// The pace of a node's copies under a full load, in bytes per second.
     pub bytes_per_second_min: u64,
-    /// The highest pace of a node's copies beside clients, in bytes per second.
+    /// The highest pace of a node's copies, in bytes per second.
     pub bytes_per_second_max: u64,
 }
 
@@ -94,6 +94,11 @@ impl CopyPace {
     pub(super) fn of_step(&self, under_full_load: Pace) -> Pace {
         let lowest = self.limits.bytes_per_second_min / (Pace::BRISK.0 / under_full_load.0);
         Pace(self.room_for(lowest).min(self.allowance).max(lowest))
+    }
+
+    /// The node's pace without load.
+    pub(super) fn highest(&self) -> Pace {
+        Pace(self.limits.bytes_per_second_max)
     }
 
     /// The pace that the clients leave time for: `lowest` under a full load, and twice as much at half the load.

@@ -5,8 +5,8 @@
 //! ```
 //! Work is measured in the bytes that a snapshot would copy in the same time, so no decision depends on the processor's
 //! speed. Under load, a slice of `b` bytes at a pace of `p` bytes per second delays the next slice of its kind by `b /
-//! p`. So slices are spread evenly, and they prefer the gaps between commit rounds. An idle shard does not pace its
-//! tasks. Nor is work paced that frees memory or space which the shard lacks.
+//! p`. So slices are spread evenly, and they prefer the gaps between commit rounds. An idle shard paces only its
+//! copies. Work that frees memory or space which the shard lacks is never paced.
 //!
 //! The shards of a node share its disk and its network. So shards that run the same disk or network task divide its
 //! pace among them, and one shard with clients slows that task on all shards. A pace that a deadline or a growing log
@@ -95,6 +95,8 @@ pub(crate) struct Activity {
     has_slow_write: bool,
     /// A snapshot that somebody waits for is being written. The other steps of a copy are tasks of their own.
     writes_copy: bool,
+    /// A backup has pinned a snapshot.
+    pub(crate) keeps_backup: bool,
 }
 
 impl Activity {
@@ -106,6 +108,7 @@ impl Activity {
             requests_per_second: self.requests_per_second.max(other.requests_per_second),
             has_slow_write: self.has_slow_write || other.has_slow_write,
             writes_copy: self.writes_copy || other.writes_copy,
+            keeps_backup: self.keeps_backup || other.keeps_backup,
         }
     }
 
@@ -212,6 +215,10 @@ pub(crate) struct Background {
     copies: CopyPace,
     /// The number of further ticks for which the shard counts as writing the snapshot of a copy.
     copy_snapshot_ticks: u64,
+    /// The same for a snapshot that only a backup needs.
+    backup_snapshot_ticks: u64,
+    /// A backup has pinned a snapshot of this shard.
+    pub(crate) keeps_backup: bool,
     /// A read has waited for a sort since the last tick.
     is_read_waiting: bool,
     /// For how long reads have waited for sorts without a break.
@@ -246,6 +253,7 @@ impl Background {
         }
 
         self.copy_snapshot_ticks = self.copy_snapshot_ticks.saturating_sub(1);
+        self.backup_snapshot_ticks = self.backup_snapshot_ticks.saturating_sub(1);
         self.copies.tick(self.activity().with(self.others).node_load(), limits, tick_us);
     }
 
@@ -272,6 +280,7 @@ impl Background {
             requests_per_second: self.requests_per_second,
             has_slow_write: self.has_slow_write,
             writes_copy: self.copy_snapshot_ticks > 0,
+            keeps_backup: self.keeps_backup,
         }
     }
 
@@ -320,6 +329,12 @@ impl Background {
         self.copy_snapshot_ticks = LOAD_TICKS;
     }
 
+    /// Records that a snapshot is written for a backup, so that the highest speed of copies holds for it.
+    pub(crate) fn note_backup_snapshot(&mut self) {
+        self.note_copy_snapshot();
+        self.backup_snapshot_ticks = LOAD_TICKS;
+    }
+
     /// Records that a group could run a slice of a task now, and needs `pace`. The offer is valid for this turn.
     pub(crate) fn offer(&mut self, task: Task, group: GroupId, pace: Pace) {
         let lane = &mut self.lanes[task as usize];
@@ -354,18 +369,29 @@ impl Background {
             let (group, pace) = lane.offer.take_if(|_| lane.due_us <= now_us)?;
             lane.next_group = group.0 + 1;
             self.next_lane = task as usize + 1;
-            let has_clients = self.is_loaded || (task.is_shared() && self.others.is_loaded);
-            let pace = match task {
-                _ if !has_clients => Pace::FULL,
-                Task::Sort if self.read_waited_us > READ_WAIT_US => Pace::FULL,
-                Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => pace,
-                _ if self.is_pressed => Pace::FULL,
-                Task::Snapshot if self.is_log_overdue => Pace::FULL,
-                Task::Snapshot | Task::Send | Task::Load | Task::Backup | Task::Free => pace.max(self.log_pace),
-                Task::Expire => pace,
-            };
-            Some(Slice { task, group, pace })
+            Some(Slice { task, group, pace: self.pace_of(task, pace) })
         })
+    }
+
+    /// The pace of a slice that was offered at the pace `needed`.
+    fn pace_of(&self, task: Task, needed: Pace) -> Pace {
+        let is_loaded = self.is_loaded || (task.is_shared() && self.others.is_loaded);
+        let is_copy =
+            matches!(task, Task::Send | Task::Backup) || (task == Task::Snapshot && self.backup_snapshot_ticks > 0);
+
+        match task {
+            _ if !is_loaded && (!is_copy || self.is_pressed) => Pace::FULL,
+            Task::Sort if self.read_waited_us > READ_WAIT_US => Pace::FULL,
+            Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => needed,
+            _ if self.is_pressed => Pace::FULL,
+            Task::Snapshot if self.is_log_overdue => Pace::FULL,
+
+            // A few requests a second do not count as load, but they wait for a disk or a link that a copy fills.
+            _ if !is_loaded => needed.max(self.log_pace).max(self.share(task, self.copies.highest())),
+
+            Task::Snapshot | Task::Send | Task::Load | Task::Backup | Task::Free => needed.max(self.log_pace),
+            Task::Expire => needed,
+        }
     }
 
     /// Accounts for the work that a slice has done, which delays the next slice of its kind.

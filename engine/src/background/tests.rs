@@ -141,3 +141,20 @@ fn only_the_snapshot_of_a_copy_raises_the_pace_of_copies() {
     };
     assert_eq!([false, true].map(pace_after_snapshot), [64, 463]);
 }
+
+#[test]
+fn the_highest_speed_of_copies_holds_without_load_too() {
+    let limits = CopyLimits { bytes_per_second_min: 16 << 20, bytes_per_second_max: 20 << 20 };
+    let pace = |task, is_for_backup| {
+        let mut background = Background::default();
+        background.tick(Served::default(), limits, 25_000, 25_000);
+        if is_for_backup {
+            background.note_backup_snapshot();
+        }
+        background.offer(task, GroupId(0), background.copy_share(task, Pace::BRISK));
+        background.next(25_000).unwrap().pace
+    };
+
+    assert_eq!([pace(Task::Backup, false), pace(Task::Send, false), pace(Task::Snapshot, true)], [Pace(20 << 20); 3]);
+    assert_eq!(pace(Task::Snapshot, false), Pace::FULL, "the log may wait for this one");
+}

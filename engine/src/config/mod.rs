@@ -246,8 +246,8 @@ settings! {
         /// Speed of backups, and of snapshots for other nodes, while clients keep the node busy or its writes are slow.
         /// It is in bytes per second, for the whole node. Under a lighter load these copies speed up by themselves.
         copy_bytes_per_second_min: u64 = 67_108_864, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MIN", own + reload;
-        /// Speed up to which those copies rise beside a light load, in bytes per second for the whole node. A node
-        /// without clients obeys only snapshot_send_bytes_per_second and snapshot_write_bytes_per_second.
+        /// Highest speed of those copies, in bytes per second for the whole node. They reach it beside a light load, or
+        /// without clients.
         copy_bytes_per_second_max: u64 = 1_073_741_824, 16_777_216..=1_099_511_627_776, "bytes", "RINGRAFT_COPY_BYTES_PER_SECOND_MAX", own + reload;
     }
     texts {

@@ -15,6 +15,7 @@
 //! | the next entry is only on the disk | when the read ends, in [`AppliedState::apply_fetched`] |
 //! | the next entry adds bytes, and the node has no memory | when a tick finds memory, or a snapshot covers the entry |
 //! | the state is *hollow*: its keys are only in a snapshot file | when the keys are loaded |
+//! | a backup needs the state as of this entry | as soon as its snapshot has begun |
 //!
 //! For example, 1,000 cached entries of 1 KiB each take four calls of [`AppliedState::apply_committed`]. They take more
 //! if they hold *commands*, which are Redis commands: a short command can scan or write a long value.
@@ -64,6 +65,15 @@ pub(super) struct LogGrowth {
 }
 
 impl LogGrowth {
+    /// The growth of two stretches of the log together.
+    pub(super) fn with(self, other: Self) -> Self {
+        Self {
+            entries: self.entries + other.entries,
+            bytes: self.bytes + other.bytes,
+            work_bytes: self.work_bytes + other.work_bytes,
+        }
+    }
+
     /// Counts an entry whose record has `record_bytes`, and whose commands have scanned and written `handled_bytes`.
     fn add_entry(&mut self, record_bytes: usize, handled_bytes: usize) {
         self.entries += 1;
@@ -88,6 +98,8 @@ pub(crate) struct AppliedState {
     pub(crate) memory: MemoryGate,
     /// The disk read that fetches the next entries, if they have left the WAL's cache.
     fetching: Option<ReadTicket>,
+    /// The loop stops behind this entry, until the snapshot for a backup has begun there.
+    pub(super) stop_at: Option<Index>,
 
     // How far the loop has come.
     pub(super) catch_up: CatchUp,
@@ -111,6 +123,7 @@ impl AppliedState {
             log_time: LogTime::default(),
             memory,
             fetching: None,
+            stop_at: None,
             catch_up: CatchUp::default(),
             since_snapshot: LogGrowth::default(),
             digests: Digests::default(),
@@ -133,6 +146,7 @@ impl AppliedState {
 
         // These belong to the old state. A read that is in flight still ends, and `end_fetch` then finds it outdated.
         self.fetching = None;
+        self.stop_at = None;
         self.digests = Digests::default();
         self.since_snapshot = LogGrowth::default();
 
@@ -210,6 +224,12 @@ impl AppliedState {
             && self.fetching.is_none()
             && !self.machine.is_hollow()
             && !self.memory.is_closed()
+            && !self.is_stopped()
+    }
+
+    /// Whether the state is as a backup needs it.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stop_at == Some(self.last_applied())
     }
 
     /// Applies one slice of the committed entries. Returns whether more can be applied at once.
@@ -277,7 +297,7 @@ impl AppliedState {
     ) -> Result<(), Fatal> {
         // One read fetches about a slice of records at most, so only the work of their commands is counted here.
         let mut handled_bytes = 0;
-        while !records.is_empty() && handled_bytes < APPLY_SLICE_BYTES {
+        while !records.is_empty() && handled_bytes < APPLY_SLICE_BYTES && !self.is_stopped() {
             let (bytes, rest) = records.split_at(record::padded_record_length(records));
             records = rest;
 

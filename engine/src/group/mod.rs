@@ -261,7 +261,7 @@ impl Group {
             // Followers that were left out of a commit round still lack its entries.
             || self.core().leaves_out_any()
             // Long tasks, which run in slices: snapshots, and freeing, sorting and expiring keys.
-            || self.snapshots.want_turn()
+            || self.snapshots.want_turn(self.state.machine())
             || self.state.machine.has_leftovers()
             || self.state.machine.unsorted_spans() > 0
             || self.may_expire()
@@ -501,11 +501,10 @@ impl Group {
 
     /// Gives a completed operation on a snapshot file to the part that has started it.
     pub(crate) fn on_file_done(&mut self, owner: FileOwner, done: &SnapshotDone, io: &mut Io) {
-        let Self { snapshots, replication, state, stats, .. } = self;
+        let Self { snapshots, replication, state, .. } = self;
         match owner {
             FileOwner::Taker => snapshots.on_taker_done(done, replication, state, &mut io.snapshot_port()),
-            FileOwner::Backup => snapshots.on_backup_done(done, &mut io.replies(&mut stats.tally)),
-            FileOwner::Scrub => {} // the scrub is a part of the shard, which has given it the completion
+            FileOwner::Backup | FileOwner::Scrub => {} // parts of the shard, which has given them the completion
 
             // No entry is applied while the keys of the state are only in their file.
             FileOwner::Loader => {
@@ -668,6 +667,36 @@ impl Group {
         self.advance(Input::Nothing, io); // sends the heartbeats of a leader's round
 
         self.snapshots.request_current(requester, query, timeout_ms)
+    }
+}
+
+/// Backups (`shard/backups/`).
+impl Group {
+    /// Asks a quorum whether this replica still leads. Returns the round that must be confirmed, or `None` if this
+    /// replica does not know the group's commit index.
+    pub(crate) fn question_lead(&mut self, io: &mut Io) -> Option<ReadContext> {
+        let round = self.replication.core.question_lead().ok()?;
+        self.advance(Input::Nothing, io); // sends the heartbeats
+        Some(round)
+    }
+
+    /// Whether this leader has applied its whole log, so that nothing is committed unless it makes a new entry.
+    pub(crate) fn is_at_rest(&self) -> bool {
+        self.has_taken_over() && self.state.last_applied() == self.core().last().index
+    }
+
+    /// Whether this replica has all its keys, and can be expected to apply what its group commits.
+    pub(crate) fn can_be_copied(&self) -> bool {
+        self.state.is_serving() && self.is_current() && self.snapshots.incoming_bytes() == 0
+    }
+
+    /// Arranges a snapshot as of exactly the committed entry `index`. It begins now, or when that entry is applied.
+    /// If the state is beyond that entry, `Snapshots::pinned_file` says so.
+    pub(crate) fn take_snapshot_at(&mut self, index: Index, io: &mut Io) {
+        if self.state.last_applied() <= index {
+            self.state.stop_at = Some(index);
+            self.advance(Input::Nothing, io);
+        }
     }
 }
 

@@ -145,6 +145,12 @@ impl Group {
             }
         }
 
+        // The state has reached the entry that a backup needs. Later entries have waited for its snapshot to begin.
+        if state.is_stopped() {
+            self.snapshots.begin_pinned(&replication.core, state, &mut io.snapshot_port());
+            io.more_work = true;
+        }
+
         // A new leader has caught up only when it has applied its own first entry, which is the last of its log.
         let has_role_changed = ready.role.is_some();
         if has_role_changed && replication.core.role() == Role::Leader {
@@ -469,7 +475,7 @@ impl Group {
     pub(crate) fn offer_slices(&mut self, io: &mut Io) {
         let pace = |is_awaited| if is_awaited { Pace::AWAITED } else { Pace::RELAXED };
 
-        if self.snapshots.want_turn() {
+        if self.snapshots.want_turn(self.state.machine()) {
             self.snapshots.offer(&mut self.replication, &mut self.state, &mut io.snapshot_port());
         }
 

@@ -19,7 +19,7 @@ use ringraft_raft::{GroupId, NodeId, Term};
 use super::clients::{Clients, Requester};
 use super::losses::Losses;
 use super::peers::Peers;
-
+use super::pins::Pins;
 use super::settings::SnapshotSettings;
 use super::storage::Storage;
 use super::warnings::Warnings;
@@ -50,8 +50,13 @@ pub(crate) struct Budget {
     pub(crate) send_bytes: u64,
     /// The number of snapshots that are being sent.
     pub(crate) streams: usize,
-    /// The group that is taking a snapshot. A shard takes one at a time.
+    /// The group whose turn it is to write its snapshot. The disk has space for only one of them at a time.
     pub(crate) taking: Option<GroupId>,
+    /// The number of snapshots that have begun for a backup, and wait for their turn.
+    pub(crate) parked: usize,
+    /// The bytes of all snapshots that the shard has taken since its start.
+    pub(crate) written_bytes: u64,
+    pub(crate) pins: Pins,
     /// Older snapshots must be removed before the next one begins.
     pub(crate) is_crowded: bool,
     /// The pace of the snapshot that is being taken. Groups that wait to take their own snapshots raise it too.
@@ -230,11 +235,6 @@ pub(crate) struct Replies<'a> {
 }
 
 impl Replies<'_> {
-    /// Records the time at which a backup has read the last piece of a group's snapshot.
-    pub(crate) fn note_backup(&mut self, group: u32) {
-        self.metrics.backed_up_ms.insert(group, self.now.unix_ms);
-    }
-
     /// Counts a request in the metrics of its protocol. [`Self::written`] and [`Self::read`] leave this to their
     /// callers, which know how long the request took.
     #[inline]

@@ -18,6 +18,7 @@ pub mod io;
 pub mod losses;
 pub(crate) mod peer_table;
 pub mod peers;
+pub(crate) mod pins;
 mod promise;
 pub mod promise_record;
 pub(crate) mod protocol_error;

@@ -33,6 +33,14 @@ pub struct SnapshotSettings {
     pub timeout_ticks: u32,
 }
 
+impl SnapshotSettings {
+    /// How long an operator gets. It is far longer than the timeout of a peer, because a snapshot is written at a bounded
+    /// rate, and a backup may go to a slow medium.
+    pub(crate) fn operator_timeout_ticks(&self) -> u32 {
+        self.timeout_ticks.saturating_mul(30)
+    }
+}
+
 impl Default for SnapshotSettings {
     /// The defaults of the node configuration, for ticks of 25 ms.
     fn default() -> Self {

@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 
 use ringraft_raft::{GroupId, Index, NOOP_LENGTH, NodeId};
-use ringraft_wal::snapshots::OPERATIONS_MAX;
 use ringraft_wal::{Disk, ReadTicket, SnapshotError, SnapshotName, Ticket, Wal, WalError};
 
 use super::fatal::Fatal;
@@ -36,7 +35,7 @@ pub(crate) enum FileOwner {
     Receiver,
     /// Reads a snapshot to fill a *hollow* state, whose keys are only on disk.
     Loader,
-    /// Reads a snapshot for an operator.
+    /// The shard reads a snapshot for a backup.
     Backup,
     /// The shard reads a snapshot to check it.
     Scrub,
@@ -131,20 +130,17 @@ impl Storage {
         Ok(ticket)
     }
 
-    /// Removes a partly written snapshot file. While a write to it is in flight, the removal is put off until that
-    /// completes.
+    /// Removes a partly written snapshot file. While a write to it is in flight, or too many other operations are, the
+    /// removal is put off until one of them completes.
     pub(crate) fn remove_part(&mut self, name: SnapshotName) {
-        if self.wal.remove_snapshot(name, true, &mut *self.disk).is_err() && self.abandoned.len() < OPERATIONS_MAX {
+        if self.wal.remove_snapshot(name, true, &mut *self.disk).is_err() && !self.abandoned.contains(&name) {
             self.abandoned.push(name);
         }
     }
 
-    /// Handles the completion of an operation on the snapshot `name`, before its owner does.
-    pub(crate) fn on_file_done(&mut self, name: SnapshotName) {
-        if let Some(at) = self.abandoned.iter().position(|abandoned| *abandoned == name) {
-            self.abandoned.swap_remove(at);
-            self.remove_part(name);
-        }
+    /// Handles the completion of an operation on a snapshot file, before its owner does.
+    pub(crate) fn on_file_done(&mut self) {
+        self.abandoned.retain(|name| self.wal.remove_snapshot(*name, true, &mut *self.disk).is_err());
     }
 
     /// Returns and forgets the owner of a read that has completed.

@@ -239,7 +239,7 @@ impl<L: Clone> ShardServer<L> {
     /// graceful stop if the node is shutting down.
     pub fn exchange(&mut self, board: &mut NodeBoard) {
         self.shard.exchange(board);
-        if self.shard.is_removed() {
+        if self.shard.is_removed() && !self.shard.is_needed_by_backup() {
             board.life_mut().end_as(End::Removed);
         }
         for event in self.shard.clients().take_audited() {

@@ -187,6 +187,11 @@ impl Shard {
         self.control.is_removed(&self.settings)
     }
 
+    /// Whether a shard of this node has a snapshot that a backup has yet to read. A removed node stays until then.
+    pub(crate) fn is_needed_by_backup(&self) -> bool {
+        self.io.background.keeps_backup || self.io.background.others.keeps_backup
+    }
+
     /// Records that a peer, dialed at its topology address, refused the link because this node was removed.
     pub fn refused_as_removed(&mut self, by: NodeId) {
         self.control.refused_by.extend(self.settings.topology.node(by).map(|_| by));

@@ -45,6 +45,7 @@ impl Shard {
                 Task::Free => self.io.background.leftovers.free_slice(),
                 Task::Defragment => self.resources.slice(&mut port!(self)),
                 Task::Scrub => self.scrub.slice(&mut port!(self).for_scrub()),
+                Task::Backup => self.backups.slice(&mut port!(self)),
                 task => self.groups.get_mut(slice.group).map_or(0, |group| {
                     let work_bytes = group.run_slice(task, &mut self.io);
                     // A task that could not go on waits for the next turn.
@@ -75,12 +76,16 @@ impl Shard {
 
     #[inline]
     fn offer_slices(&mut self) {
+        let wants_backup_slice = self.backups.wants_slice(&self.io);
         let background = &mut self.io.background;
         if !background.leftovers.is_empty() {
             background.offer(Task::Free, SHARD, Pace::BRISK);
         }
         if let Some(pace) = self.resources.pace(&self.io.capacity.limits().memory) {
             background.offer(Task::Defragment, SHARD, pace);
+        }
+        if wants_backup_slice {
+            background.offer(Task::Backup, SHARD, background.copy_share(Task::Backup, Pace::BRISK));
         }
         if self.scrub.may_read {
             background.offer(Task::Scrub, SHARD, background.share(Task::Scrub, Pace::RELAXED));

@@ -130,3 +130,7 @@ pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
 pub(crate) fn has_forgotten(told_at_most: LogPosition, remembered: Option<LogPosition>) -> bool {
     !is_active(Mutant::OlderCopyVotes) && sound::has_forgotten(told_at_most, remembered)
 }
+
+pub(crate) fn holds_writes(hold_ticks: u32) -> bool {
+    !is_active(Mutant::BackupWithoutPause) && sound::holds_writes(hold_ticks)
+}

@@ -161,3 +161,9 @@ pub(crate) fn has_script_failed(reply: &[u8]) -> bool {
 pub(crate) fn has_forgotten(told_at_most: LogPosition, remembered: Option<LogPosition>) -> bool {
     remembered.is_some_and(|remembered| remembered > told_at_most)
 }
+
+/// A shard makes no entries while a backup holds its writes, so that all groups stand still at one moment.
+#[inline]
+pub(crate) fn holds_writes(hold_ticks: u32) -> bool {
+    hold_ticks > 0
+}

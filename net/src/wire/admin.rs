@@ -9,12 +9,17 @@
 use std::time::Duration;
 
 use super::archive::{self, WireError};
+use super::backup::{ArchivedBackupStep, BackupFile, BackupSource, BackupStep, GroupIndex};
 use crate::frame::{self, FrameKind};
 use crate::limits::{
     ACCESS_BYTES_MAX, ADDRESS_BYTES_MAX, ENTRY_TIMES_MAX, SETTINGS_MAX, SHARDS_MAX, SNAPSHOT_PIECE_BYTES_MAX,
     TEXT_BYTES_MAX, TOPOLOGY_BYTES_MAX,
 };
+use crate::slots::SLOTS;
 use rkyv::{Archive, Deserialize, Serialize};
+
+/// The most groups in a list, since each group has at least one slot.
+const GROUPS_MAX: usize = SLOTS as usize;
 
 /// An operator's request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Archive, Serialize, Deserialize)]
@@ -71,16 +76,17 @@ pub enum AdminRequest {
         /// The new document, whose epoch is one higher than that of the one it replaces.
         text: String,
     },
-    /// Reads a piece of one of the receiving replica's snapshots.
+    /// Reads a piece of a finished snapshot that this connection has pinned.
     ReadSnapshot {
         /// The group.
         group: u32,
-        /// The last entry that the snapshot covers. 0 requests a snapshot that covers entry `offset`, taking one if
-        /// needed.
+        /// The last entry that the snapshot covers.
         index: u64,
         /// The piece's file offset: 0 at first, then the end of the previous piece.
         offset: u64,
     },
+    /// A step of a backup.
+    Backup(BackupStep),
 }
 
 /// The result of an [`AdminRequest`].
@@ -156,6 +162,20 @@ pub enum AdminReply {
         file_bytes: u64,
         /// At most `limits::SNAPSHOT_PIECE_BYTES_MAX`.
         bytes: Vec<u8>,
+    },
+    /// The groups of a shard, in reply to [`BackupStep::Survey`] or [`BackupStep::Hold`].
+    BackupView {
+        /// The groups that it leads, each with its commit index. A group is missing if it has not got ready in time.
+        led: Vec<GroupIndex>,
+        /// Its replicas that could take a snapshot.
+        sources: Vec<BackupSource>,
+    },
+    /// The snapshots of a connection, in reply to [`BackupStep::Pin`] or [`BackupStep::Progress`].
+    BackupFiles {
+        /// Those that are finished and not read yet.
+        finished: Vec<BackupFile>,
+        /// The bytes of all snapshots that the shard has written since its start. They show whether it makes progress.
+        written_bytes: u64,
     },
 }
 
@@ -278,7 +298,9 @@ impl ArchivedAdminRequest {
                 addresses.len() <= SHARDS_MAX && addresses.iter().all(|address| address.len() <= ADDRESS_BYTES_MAX)
             }
             Self::SetAccess { text } => text.len() <= ACCESS_BYTES_MAX,
-            Self::Transfer { .. }
+            Self::Backup(ArchivedBackupStep::Pin { snapshots }) => snapshots.len() <= GROUPS_MAX,
+            Self::Backup(_)
+            | Self::Transfer { .. }
             | Self::Snapshot { .. }
             | Self::Topology
             | Self::RemoveNode { .. }
@@ -308,6 +330,8 @@ impl ArchivedAdminReply {
             Self::Times { entries, .. } => entries.len() <= ENTRY_TIMES_MAX,
             Self::Access { text } => text.len() <= ACCESS_BYTES_MAX,
             Self::SnapshotPiece { bytes, .. } => bytes.len() <= SNAPSHOT_PIECE_BYTES_MAX,
+            Self::BackupView { led, sources } => led.len() <= GROUPS_MAX && sources.len() <= GROUPS_MAX,
+            Self::BackupFiles { finished, .. } => finished.len() <= GROUPS_MAX,
             Self::Transferred { .. } | Self::NotLeader { .. } | Self::Moved { .. } | Self::SnapshotTaken { .. } => true,
         }
     }

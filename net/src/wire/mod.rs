@@ -29,6 +29,7 @@
 
 pub(crate) mod admin;
 mod archive;
+mod backup;
 pub(crate) mod bulletin;
 mod checks;
 pub(crate) mod command;
@@ -56,6 +57,7 @@ pub(crate) mod zone;
 
 pub use admin::{AdminRefusal, AdminReply, AdminRequest, EntryTimes, view_admin_reply, view_admin_request};
 pub use archive::WireError;
+pub use backup::{BackupFile, BackupSource, BackupStep, GroupIndex, HOLD_MS_MAX};
 pub use checks::{
     RequestClass, RequestError, group_of_operations, group_of_request, validate_operations, validate_request,
 };

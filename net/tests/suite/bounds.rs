@@ -154,6 +154,10 @@ fn addresses() -> impl Strategy<Value = Vec<String>> {
     prop::collection::vec("[a-z0-9.]{0,30}:[0-9]{1,5}", 0..8)
 }
 
+fn group_indexes() -> impl Strategy<Value = Vec<wire::GroupIndex>> {
+    prop::collection::vec(any::<(u32, u64)>().prop_map(|(group, index)| wire::GroupIndex { group, index }), 0..30)
+}
+
 fn requests() -> impl Strategy<Value = AdminRequest> {
     prop_oneof![
         (any::<u32>(), any::<u64>()).prop_map(|(group, to)| AdminRequest::Transfer { group, to }),
@@ -162,6 +166,8 @@ fn requests() -> impl Strategy<Value = AdminRequest> {
         Just(AdminRequest::Reload),
         Just(AdminRequest::Times),
         Just(AdminRequest::Access),
+        any::<u32>().prop_map(|time_ms| AdminRequest::Backup(wire::BackupStep::Hold { time_ms })),
+        group_indexes().prop_map(|snapshots| AdminRequest::Backup(wire::BackupStep::Pin { snapshots })),
         ".{0,80}".prop_map(|text| AdminRequest::SetAccess { text }),
         any::<(u32, u64, u64)>().prop_map(|(group, index, offset)| AdminRequest::ReadSnapshot { group, index, offset }),
         (any::<u64>(), addresses(), any::<u64>()).prop_map(|(node, addresses, instance)| AdminRequest::AddNode {
@@ -180,6 +186,7 @@ fn replies() -> impl Strategy<Value = AdminReply> {
     let settings = || prop::collection::vec(("[a-z_]{0,20}", ".{0,40}"), 0..30);
     let keys = prop::collection::vec("[a-z_]{0,20}", 0..30);
     prop_oneof![
+        group_indexes().prop_map(|led| AdminReply::BackupView { led, sources: Vec::new() }),
         (any::<u32>(), any::<u64>(), any::<u64>()).prop_map(|(group, leader, term)| AdminReply::Transferred {
             group,
             leader,

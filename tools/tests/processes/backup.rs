@@ -1,5 +1,5 @@
-//! Backs up a running cluster and restores it: no previously acknowledged write is missing, and each group is
-//! consistent as of one moment.
+//! Backs up a running cluster and restores it: no previously acknowledged write is missing, and all groups are as of
+//! one moment.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -52,7 +52,7 @@ pub(crate) fn listed(endpoints: &str) -> BTreeMap<String, (String, u64)> {
 
 #[test]
 fn a_backup_under_load_is_restored_to_another_cluster() {
-    const GROUPS: u32 = 3;
+    const GROUPS: u32 = 18;
     let (scratch, old) = (temp_dir(), TestCluster::start(&Shape { groups: GROUPS, ..shape(3) }));
     let (endpoints, file) = (old.file().endpoints(), scratch.path().join("all.backup").display().to_string());
     let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
@@ -74,14 +74,14 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
         stop.store(true, Ordering::Relaxed);
         (before, after)
     });
-    assert!(does(&["backup", "verify", &file]).contains("keys in 3 groups"));
+    assert!(does(&["backup", "verify", &file]).contains("keys in 18 groups"));
     let versions = listed(&endpoints.join(","));
 
     let dir = scratch.path().join("new").display().to_string();
     let small = ["--segment-bytes=32MiB", "--segment-pool=1"];
     let (alone, id) = (format!("--data-dir={dir}-alone"), format!("--cluster-id={}", "7".repeat(32)));
     let said = does(&[&["restore", &file, "--id=1", "--peers=1=127.0.0.1:7100", &alone, &id][..], &small].concat());
-    assert!(said.contains("keys in 3 groups"), "as many as the old cluster had: {said}");
+    assert!(said.contains("keys in 18 groups"), "as many as the old cluster had: {said}");
     let start = ["cluster", "start", "--dir", &dir, "--nodes", "2", "--groups", "5", "--restore", &file, "--"];
     // The credentials in an operator's environment are for another cluster, and must not reach the new nodes.
     let tls = scratch.path().join("tls").display().to_string();
@@ -95,12 +95,8 @@ fn a_backup_under_load_is_restored_to_another_cluster() {
     let cluster: serde_json::Value = serde_json::from_str(&cluster).expect("JSON");
     let restored = listed(cluster["nodes"][0]["addresses"][0].as_str().expect("an address"));
     assert!((before..=after + 1).contains(&(restored.len() as u64)), "{before} {} {after}", restored.len());
-    // The keys were written in order, so each group must hold a prefix of its keys without gaps.
-    for group in 0..GROUPS {
-        let own = (0..=after).map(key).filter(|key| group_of_key(key.as_bytes(), GROUPS) == group);
-        let is_there: Vec<bool> = own.map(|key| restored.contains_key(&key)).collect();
-        assert!(is_there.is_sorted_by(|earlier, later| earlier >= later), "group {group}: {is_there:?}");
-    }
+    // The keys were written one after the other, so one moment has no gaps, whatever their groups are.
+    assert!(restored.keys().cloned().eq((0..restored.len() as u64).map(key)), "{:?}", restored.keys());
     assert!(restored.iter().all(|(key, item)| versions.get(key) == Some(item)), "values and versions are the same");
     let highest = versions.values().map(|(_, version)| *version).max().expect("there are keys");
     for number in 0..20 {

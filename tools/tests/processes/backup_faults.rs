@@ -13,7 +13,9 @@ use std::thread;
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{AdminRefusal, AdminReply, NodeInfo, OperationResult, Outcome, Position, Reply, Topology};
+use ringraft_net::wire::{
+    self, AdminRefusal, AdminReply, AdminRequest, BackupSource, BackupStep, GroupIndex, NodeInfo, Topology,
+};
 
 use crate::backup::{does, fails};
 use crate::harness::{TestCluster, binary, shape, temp_dir};
@@ -82,21 +84,25 @@ fn a_file_that_other_users_can_read_gets_no_backup() {
     }
 }
 
-/// Plays a node that answers reads, and gives `refusal` to every admin request.
+/// Plays a node that leads its only group, and gives `refusal` when it is asked for a snapshot.
 fn refuse(mut stream: TcpStream, refusal: &AdminReply) -> io::Result<()> {
     let nodes = vec![NodeInfo { node: 1, addresses: vec![stream.local_addr()?.to_string()] }];
     let topology = Topology { epoch: 1, groups: 1, shards: 1, nodes, leaders: vec![Some(1)] };
     let identity = Identity { cluster: [7; 16], node: 1, members: vec![1], ..Identity::default() };
+    let view = AdminReply::BackupView {
+        led: vec![GroupIndex { group: 0, index: 1 }],
+        sources: vec![BackupSource { group: 0, applied: 1, is_busy: false, is_reluctant: false }],
+    };
     let mut bytes = [0; 4_096];
     // Each frame is short, and waits for the answer to the one before it.
     while let count @ 1.. = stream.read(&mut bytes)? {
         let mut out = Vec::new();
         let frame = frame::parse(&bytes[..count], &Limits::CLIENT).expect("a frame").expect("all of it");
         match frame.kind {
-            FrameKind::Admin => _ = refusal.append_frame(&mut out, frame.correlation),
-            FrameKind::Request => {
-                let outcome = Outcome::Done(vec![OperationResult::Value(None)]);
-                Reply { position: Position::default(), outcome, term: 1 }.append_frame(&mut out, frame.correlation);
+            FrameKind::Admin => {
+                let request = wire::view_admin_request(frame.head).expect("a request");
+                let is_pin = matches!(request, AdminRequest::Backup(BackupStep::Pin { .. }));
+                if is_pin { refusal } else { &view }.append_frame(&mut out, frame.correlation);
             }
             _ => _ = Acceptor::new(&identity).receive(&bytes[..count], || topology.clone(), &mut out),
         }
@@ -107,22 +113,17 @@ fn refuse(mut stream: TcpStream, refusal: &AdminReply) -> io::Result<()> {
 
 #[test]
 fn a_backup_ends_with_the_reason_of_a_node_that_keeps_refusing() {
-    for code in [AdminRefusal::Failed, AdminRefusal::Pending] {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = listener.local_addr().expect("its address").to_string();
-        thread::spawn(move || {
-            for stream in listener.incoming().flatten() {
-                thread::spawn(move || refuse(stream, &AdminReply::Refused { code, message: String::from("no space") }));
-            }
-        });
-        let target = temp_dir();
-        let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
-        let lines = [
-            format!("group 0: trying again after a failure of {address}: no space"),
-            format!("group 0: {address}: no space"),
-        ];
-        assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{code:?}: {said}");
-        let is_wait_reported = said.contains("group 0 (1 of 1): waiting for a snapshot from node 1");
-        assert!(is_wait_reported || matches!(code, AdminRefusal::Failed), "{said}");
-    }
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("its address").to_string();
+    thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            let refusal = AdminReply::Refused { code: AdminRefusal::Failed, message: String::from("no space") };
+            thread::spawn(move || refuse(stream, &refusal));
+        }
+    });
+
+    let target = temp_dir();
+    let (exit, said) = fails(&["backup", "--addr", &address, "--to", &format!("{}/b", target.path().display())]);
+    let lines = ["ringraft: trying again: node 1, shard 0: no space", "ringraft: node 1, shard 0: no space"];
+    assert!(exit == 1 && lines.iter().all(|line| said.contains(line)), "{said}");
 }

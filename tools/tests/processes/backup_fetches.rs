@@ -1,22 +1,23 @@
-//! A backup fetches several groups at once. Played nodes hold some of them back, or fail, to show that.
+//! A backup fetches several groups at once, and begins again if a node fails. Played nodes show that.
 //!
 //! They serve the snapshots from backups of a real node, in pieces of one block.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::process::{Command, Output};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock};
+use std::process::{Command, Output, Stdio};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::thread;
-use std::time::Duration;
 
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupReader};
 use ringraft_net::frame::{self, FrameKind};
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;
 use ringraft_net::slots::group_of_key;
-use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, OperationResult, Outcome, Topology};
+use ringraft_net::wire::{
+    self, AdminRefusal, AdminReply, AdminRequest, BackupFile, BackupSource, BackupStep, GroupIndex, NodeInfo, Topology,
+};
 use ringraft_tools::local_cluster::Shape;
 
 use crate::backup::{does, listed};
@@ -25,8 +26,6 @@ use crate::harness::{TestCluster, binary, ringraft, shape, temp_dir};
 
 const GROUPS: u32 = 6;
 const SHARDS: u16 = 2;
-/// How long a played node waits for other fetches. It is shorter than the backup waits for a silent node.
-const HOLD_MAX: Duration = Duration::from_secs(8);
 
 /// The snapshot of each group in a backup, which must be whole.
 fn snapshots_in(backup: &[u8]) -> Vec<Vec<u8>> {
@@ -37,7 +36,7 @@ fn snapshots_in(backup: &[u8]) -> Vec<Vec<u8>> {
     groups.iter().map(|group| rest.split_off(..group.bytes as usize).expect("it is there").to_vec()).collect()
 }
 
-/// The snapshots of nodes 2 and 3. Those of node 2 are longer. All have more pieces than a fetch keeps in memory.
+/// The snapshots of nodes 2 and 3. Those of node 2 are longer.
 fn snapshots_of(node: u64) -> &'static [Vec<u8>] {
     static SNAPSHOTS: OnceLock<[Vec<Vec<u8>>; 2]> = OnceLock::new();
     let both = SNAPSHOTS.get_or_init(|| {
@@ -62,28 +61,15 @@ struct Asked {
     offset: usize,
 }
 
-/// What the played nodes have seen.
-#[derive(Default)]
-struct Seen {
-    /// By node and shard: the group whose snapshot was asked for last, until its last piece is sent.
-    serving: BTreeMap<(u64, u16), u32>,
-    /// A shard was asked for a group while it served another.
-    has_served_two: bool,
-    /// The groups whose first piece was asked for, in that order.
-    begun: Vec<u32>,
-    /// The groups whose last piece was sent, and by which node.
-    sent: Vec<(u32, u64)>,
-}
-
-/// Decides what a node does with a request for a piece. It may wait, or change the piece. `false` refuses the request.
-type Script = fn(&Played, Asked, &mut [u8]) -> bool;
+/// Decides what a node does with a request for a piece. It may change the piece. `false` refuses the request.
+type Script = fn(Asked, &mut [u8]) -> bool;
 
 /// Three nodes with two shards each. Node 1 leads all groups.
 struct Played {
     topology: Topology,
     script: Script,
-    seen: Mutex<Seen>,
-    has_changed: Condvar,
+    /// All requests for pieces, in order.
+    asked: Mutex<Vec<Asked>>,
 }
 
 impl Played {
@@ -96,7 +82,7 @@ impl Played {
             (1..).zip(&listeners).map(|(node, own)| NodeInfo { node, addresses: own.iter().map(address).collect() });
         let leaders = vec![Some(1); GROUPS as usize];
         let topology = Topology { epoch: 1, groups: GROUPS, shards: SHARDS, nodes: nodes.collect(), leaders };
-        let played = Arc::new(Self { topology, script, seen: Mutex::default(), has_changed: Condvar::new() });
+        let played = Arc::new(Self { topology, script, asked: Mutex::default() });
 
         for (node, own) in (1..).zip(listeners) {
             for (shard, listener) in (0..).zip(own) {
@@ -112,15 +98,8 @@ impl Played {
         played
     }
 
-    fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().expect("no node has panicked")
-    }
-
-    /// Waits until other fetches have made `is_so` true. Returns whether they have.
-    fn hold_until(&self, is_so: impl Fn(&Seen) -> bool) -> bool {
-        let (seen, _) =
-            self.has_changed.wait_timeout_while(self.seen(), HOLD_MAX, |seen| !is_so(seen)).expect("no panic");
-        is_so(&seen)
+    fn asked(&self) -> MutexGuard<'_, Vec<Asked>> {
+        self.asked.lock().expect("no node has panicked")
     }
 
     fn serve(&self, mut stream: TcpStream, node: u64, shard: u16) -> io::Result<()> {
@@ -134,12 +113,6 @@ impl Played {
                 FrameKind::Admin => {
                     let request = wire::view_admin_request(frame.head).expect("a request");
                     self.answer(&request, node, shard).append_frame(&mut out, frame.correlation);
-                    self.has_changed.notify_all();
-                }
-                FrameKind::Request => {
-                    let outcome = Outcome::Done(vec![OperationResult::Value(None)]);
-                    let reply = wire::Reply { position: wire::Position::default(), outcome, term: 1 };
-                    reply.append_frame(&mut out, frame.correlation);
                 }
                 _ => _ = Acceptor::new(&identity).receive(&bytes[..count], || self.topology.clone(), &mut out),
             }
@@ -149,26 +122,30 @@ impl Played {
     }
 
     fn answer(&self, request: &AdminRequest, node: u64, shard: u16) -> AdminReply {
-        let AdminRequest::ReadSnapshot { group, index, offset } = *request else { panic!("{request:?}") };
-        if index == 0 {
-            let mut seen = self.seen();
-            let before = seen.serving.insert((node, shard), group);
-            seen.has_served_two |= before.is_some_and(|before| before != group);
-            return AdminReply::SnapshotTaken { group, index: 1 };
+        let groups = (u32::from(shard)..GROUPS).step_by(SHARDS.into());
+        match *request {
+            AdminRequest::ReadSnapshot { group, offset, .. } => {
+                self.piece(Asked { node, group, offset: offset as usize })
+            }
+            AdminRequest::Backup(BackupStep::Survey | BackupStep::Hold { .. }) => {
+                let led = groups.clone().filter(|_| node == 1).map(|group| GroupIndex { group, index: 1 });
+                let offer = |group| BackupSource { group, applied: 1, is_busy: false, is_reluctant: false };
+                AdminReply::BackupView { led: led.collect(), sources: groups.map(offer).collect() }
+            }
+            AdminRequest::Backup(_) => {
+                let file = |group| BackupFile { group, file_bytes: snapshots_of(node)[group as usize].len() as u64 };
+                AdminReply::BackupFiles { finished: groups.map(file).collect(), written_bytes: 0 }
+            }
+            _ => refusal(),
         }
+    }
 
-        let snapshot = &snapshots_of(node)[group as usize];
-        let offset = offset as usize;
-        let mut bytes = snapshot[offset..offset + BLOCK_BYTES].to_vec();
-        self.seen().begun.extend((offset == 0).then_some(group));
-        if !(self.script)(self, Asked { node, group, offset }, &mut bytes) {
-            return AdminReply::Refused { code: AdminRefusal::Failed, message: String::from("the script says no") };
-        }
-
-        if offset + BLOCK_BYTES == snapshot.len() {
-            let mut seen = self.seen();
-            seen.serving.remove(&(node, shard));
-            seen.sent.push((group, node));
+    fn piece(&self, asked: Asked) -> AdminReply {
+        self.asked().push(asked);
+        let snapshot = &snapshots_of(asked.node)[asked.group as usize];
+        let mut bytes = snapshot[asked.offset..][..BLOCK_BYTES].to_vec();
+        if !(self.script)(asked, &mut bytes) {
+            return refusal();
         }
         AdminReply::SnapshotPiece { file_bytes: snapshot.len() as u64, bytes }
     }
@@ -190,83 +167,104 @@ impl Played {
     }
 }
 
-fn has_sent(seen: &Seen, group: u32) -> bool {
-    seen.sent.iter().any(|(sent, _)| *sent == group)
+fn refusal() -> AdminReply {
+    AdminReply::Refused { code: AdminRefusal::Failed, message: String::from("the script says no") }
 }
 
 #[test]
-fn later_groups_reach_the_file_from_other_shards_while_the_first_is_held_back() {
-    let played = Played::start(|played, asked, _| {
-        asked.group > 0 || asked.offset == 0 || played.hold_until(|seen| (1..=3).all(|group| has_sent(seen, group)))
-    });
+fn a_file_gets_several_groups_at_once_from_the_followers() {
+    let played = Played::start(|_, _| true);
     let (snapshots, said) = played.back_up_to_file(Command::new(binary()));
     assert!(!said.contains("trying again"), "{said}");
 
-    let seen = played.seen();
-    assert!(!seen.has_served_two);
-    assert_eq!(seen.sent.iter().map(|(_, node)| *node).collect::<BTreeSet<_>>(), [2, 3].into());
-    assert_eq!(seen.sent.len(), GROUPS as usize);
-    assert!(seen.sent.iter().all(|(group, node)| snapshots[*group as usize] == snapshots_of(*node)[*group as usize]));
+    let asked = played.asked();
+    assert_eq!(asked[..4].iter().map(|asked| asked.group).collect::<BTreeSet<_>>(), [0, 1, 2, 3].into());
+    assert_eq!(asked.iter().map(|asked| asked.node).collect::<BTreeSet<_>>(), [2, 3].into());
+    assert!(
+        asked.iter().all(|asked| snapshots[asked.group as usize] == snapshots_of(asked.node)[asked.group as usize])
+    );
 }
 
 #[test]
-fn a_pipe_gets_the_groups_in_order_and_a_fetch_that_has_waited_long_begins_again() {
-    let played = Played::start(|played, asked, _| {
-        if asked.group > 0 || asked.offset > 0 {
-            return true;
-        }
-        let have_others_begun = played.hold_until(|seen| (1..=3).all(|group| seen.begun.contains(&group)));
-        thread::sleep(Duration::from_secs(4)); // twice as long as a fetch may pause
-        have_others_begun
-    });
+fn a_pipe_gets_the_groups_in_order_and_fails_if_a_node_does() {
+    let played = Played::start(|_, _| true);
     let output = played.back_up(Command::new(binary()), "-");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && !said.contains("trying again"), "{said}");
     assert_eq!(snapshots_in(&output.stdout).len(), GROUPS as usize);
-    assert_eq!(played.seen().begun.iter().filter(|group| **group == 1).count(), 2);
+    assert!(played.asked().is_sorted_by_key(|asked| asked.group));
+
+    let output = Played::start(|asked, _| asked.group != 1).back_up(Command::new(binary()), "-");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(1) && said.contains("cannot be taken back"), "{said}");
 }
 
 #[test]
-fn after_a_failure_the_later_groups_move_up_to_the_shorter_snapshot_of_another_node() {
-    // Group 0 fails when group 3 is in the file. The damage of group 3 shows only when its bytes are read back.
-    let refuses: Script = |played, asked, _| {
-        let fails = (asked.node, asked.group, asked.offset) == (2, 0, 5 * BLOCK_BYTES);
-        !(fails && played.hold_until(|seen| has_sent(seen, 3)))
-    };
-    let damages: Script = |played, asked, piece| {
+fn after_a_failure_no_byte_of_the_first_attempt_stays() {
+    // The damage of group 3 shows only when its bytes are read back.
+    let refuses: Script = |asked, _| (asked.node, asked.group, asked.offset) != (2, 0, 5 * BLOCK_BYTES);
+    let damages: Script = |asked, piece| {
         if (asked.node, asked.group, asked.offset) == (2, 3, 5 * BLOCK_BYTES) {
             piece[100] ^= 1;
         }
-        asked.group > 0 || asked.offset == 0 || played.hold_until(|seen| has_sent(seen, 3))
+        true
     };
-    for (script, group, reason) in [(refuses, 0, "the script says no"), (damages, 3, "damaged")] {
+    for (script, reason) in [(refuses, "shard 0: the script says no"), (damages, "shard 1: the backup is damaged")] {
         let (snapshots, said) = Played::start(script).back_up_to_file(Command::new(binary()));
-        assert!(said.contains(&format!("group {group}: trying again")) && said.contains(reason), "{said}");
-        assert!(snapshots[group] == snapshots_of(3)[group], "{reason}");
+        assert!(said.contains(&format!("trying again: node 2, {reason}")), "{said}");
+        assert!(snapshots == snapshots_of(3), "{reason}");
     }
 }
 
 #[test]
 fn a_group_that_no_node_can_send_leaves_no_file() {
-    let played = Played::start(|_, asked, _| asked.group != 2 || asked.offset == 0);
+    let played = Played::start(|asked, _| asked.group != 2 || asked.offset == 0);
     let target = temp_dir();
     let output = played.back_up(Command::new(binary()), &target.path().join("backup").to_string_lossy());
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && said.contains("no node could send all of group 2"), "{said}");
-    assert!(!played.seen().begun.contains(&(GROUPS - 1)), "its node would report a backup in the metrics");
+    assert!(output.status.code() == Some(1) && said.contains("the script says no"), "{said}");
+
+    let is_last_begun = played.asked().iter().any(|asked| asked.group == GROUPS - 1);
+    assert!(!is_last_begun, "its node would report a backup in the metrics");
     assert_eq!(fs::read_dir(target.path()).expect("a directory").count(), 0);
 }
 
 #[test]
 #[ignore = "needs strace"]
 fn a_target_that_only_appends_gets_the_groups_in_order() {
-    let played = Played::start(|played, asked, _| {
-        asked.group > 0 || asked.offset == 0 || played.hold_until(|seen| seen.begun.contains(&2))
-    });
     let mut command = Command::new("strace");
     command.args(["-f", "-o", "/dev/null", "--inject=pwrite64,ftruncate:error=EOPNOTSUPP"]).arg(binary());
-    let (snapshots, said) = played.back_up_to_file(command);
+    let (snapshots, said) = Played::start(|_, _| true).back_up_to_file(command);
     assert!(snapshots.len() == GROUPS as usize && !said.contains("trying again"), "{said}");
+}
+
+#[test]
+fn a_backup_into_a_pipe_survives_the_removal_of_the_nodes_that_send_it() {
+    let cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(3) });
+    let endpoints = cluster.file().endpoints().join(",");
+    let mut session = Session::without(&cluster.file().endpoints());
+    for key in 0..60 {
+        session.put(&format!("k{key}"), &"v".repeat(50_000)).expect("it serves");
+    }
+
+    // The backup has its moment once it sends more than its first block. It then waits for the pipe.
+    let mut command = Command::new(binary());
+    let mut backup = command
+        .args(["backup", "--to", "-", "--endpoints", &endpoints])
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("it runs");
+    let mut pipe = backup.stdout.take().expect("a pipe");
+    let mut bytes = vec![0; 2 * BLOCK_BYTES];
+    pipe.read_exact(&mut bytes).expect("it begins");
+
+    // Two nodes send, so at least one of these does.
+    does(&["cluster", "replicas", "1", "--timeout-ms=60000", "--endpoints", &endpoints]);
+    for node in ["2", "3"] {
+        does(&["node", "remove", node, "--timeout-ms=60000", "--endpoints", &cluster.address(1)]);
+    }
+
+    pipe.read_to_end(&mut bytes).expect("it goes on");
+    assert!(backup.wait().expect("it ends").success());
+    assert_eq!(snapshots_in(&bytes).len(), GROUPS as usize);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use ringraft_net::wire::{AdminReply, AdminRequest, Operation, Outcome, Request};
+use ringraft_net::wire::{AdminReply, AdminRequest, BackupStep, Operation, Outcome, Request};
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::{admin, status};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
@@ -208,8 +208,14 @@ fn a_slow_backup_that_holds_the_space_of_the_next_snapshot_is_named() {
 
     let (mut backup, _) = admin::connect(&address).expect("a connection");
     backup.set_timeout(TIMEOUT).expect("a socket");
+    let Ok(AdminReply::BackupView { led, .. }) = backup.administrate(&AdminRequest::Backup(BackupStep::Survey)) else {
+        panic!("no survey")
+    };
+    let index = led[0].index;
+    backup.administrate(&AdminRequest::Backup(BackupStep::Pin { snapshots: led })).expect("it pins");
     let mut read = |index, offset| backup.administrate(&AdminRequest::ReadSnapshot { group: 0, index, offset });
-    let Ok(AdminReply::SnapshotTaken { index, .. }) = read(0, VALUES) else { panic!("no snapshot") };
+    let is_piece = |reply| matches!(reply, Ok(AdminReply::SnapshotPiece { .. }));
+    eventually(TIMEOUT, || is_piece(read(index, 0)).then_some(())).expect("the snapshot is written");
     let (mut number, mut offset) = (0, 0);
     let refusal = eventually(4 * TIMEOUT, || {
         let Ok(AdminReply::SnapshotPiece { bytes, .. }) = read(index, offset) else { panic!("the backup has ended") };

@@ -46,7 +46,7 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
     &["ports"],
     &["metrics", "rounds", "snapshot", "topology"],
     &["background", "capacity", "data_dir"],
-    &["cluster_health"],
+    &["backup", "cluster_health"],
     &["state_machine"],
     &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];

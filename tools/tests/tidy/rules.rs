@@ -194,6 +194,7 @@ pub(crate) fn deciders_are_pure(files: &[SourceFile]) -> Vec<String> {
         "engine/src/server/",
         "engine/src/ports/",
         "engine/src/background/",
+        "engine/src/backup/",
         "engine/src/capacity/",
         "engine/src/cluster_health/",
         "engine/src/rounds/",

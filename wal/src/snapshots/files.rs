@@ -6,12 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{OPERATIONS_MAX, SnapshotName};
+use super::{OPERATIONS_MAX, PARTS_MAX, SnapshotName};
 use crate::disk::{DiskError, Done, Ticket, Tickets};
 use crate::error::SnapshotError;
-
-/// Snapshots that may be written at once.
-const PARTS_MAX: usize = 64;
 
 /// The completion of an operation on a snapshot file.
 #[derive(Debug)]

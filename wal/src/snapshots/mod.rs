@@ -21,6 +21,10 @@ use crate::format::record::SnapshotMark;
 pub const PIECE_BYTES_MAX: usize = 4 << 20;
 /// Operations on snapshot files that may be in flight at once.
 pub const OPERATIONS_MAX: usize = 16;
+
+/// Snapshots that may be written at once. For a backup, each of up to 16,384 groups writes one, and some more arrive
+/// from other nodes.
+pub const PARTS_MAX: usize = 16_384 + 64;
 /// The suffix of a finished file.
 pub(crate) const SUFFIX: &str = ".snapshot";
 /// Appended to the final name while the file is being written.

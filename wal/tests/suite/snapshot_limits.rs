@@ -89,20 +89,21 @@ fn neither_of_the_two_marked_files_can_be_written_again() {
 }
 
 #[test]
-fn a_part_file_takes_one_of_64_slots_until_it_is_finished_or_removed() {
+fn a_part_file_takes_a_slot_until_it_is_finished_or_removed() {
+    const LAST: u64 = ringraft_wal::snapshots::PARTS_MAX as u64;
     let mut log = Log::new(config());
-    (1..=64).for_each(|index| write(&mut log, index).unwrap());
+    (1..=LAST).for_each(|index| write(&mut log, index).unwrap());
     let busy = |index| Err(SnapshotError::Busy { snapshot: name(index) });
-    assert_eq!([65, 64].map(|index| write(&mut log, index)), [busy(65), Ok(())]);
+    assert_eq!([LAST + 1, LAST].map(|index| write(&mut log, index)), [busy(LAST + 1), Ok(())]);
     log.wal.finish_snapshot(name(1), &mut log.disk).unwrap();
     log.wal.remove_snapshot(name(2), true, &mut log.disk).unwrap();
     log.fail(0, io_error()).unwrap();
     log.fail(0, io_error()).unwrap();
-    assert_eq!(write(&mut log, 65), busy(65), "a failed operation frees no slot");
+    assert_eq!(write(&mut log, LAST + 1), busy(LAST + 1), "a failed operation frees no slot");
     log.wal.finish_snapshot(name(3), &mut log.disk).unwrap();
     log.wal.remove_snapshot(name(1), true, &mut log.disk).unwrap();
     log.flush();
-    assert_eq!([65, 66, 67].map(|index| write(&mut log, index)), [Ok(()), Ok(()), busy(67)]);
+    assert_eq!([1, 2, 3].map(|more| write(&mut log, LAST + more)), [Ok(()), Ok(()), busy(LAST + 3)]);
 }
 
 #[test]

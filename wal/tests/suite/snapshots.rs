@@ -116,7 +116,7 @@ fn what_is_under_way_is_bounded() {
         log.ends();
         parts += 1;
     }
-    assert_eq!(parts, 64);
+    assert_eq!(parts, ringraft_wal::snapshots::PARTS_MAX as u64);
     log.wal.remove_snapshot(NAME, true, &mut log.disk).unwrap();
     log.ends();
     log.piece(0, &[0; BLOCK]).unwrap();

@@ -85,6 +85,21 @@ fn a_read_waits_until_its_floor_is_committed() {
 }
 
 #[test]
+fn a_lead_is_confirmed_by_a_later_answer_whatever_the_floor_is() {
+    let mut solo = Solo::settled_leader(3, 5, &[]);
+    solo.core.set_read_floor(u64::MAX);
+    let round = solo.core.question_lead().unwrap();
+    assert_eq!(asked(&mut solo), [2, 3]);
+
+    answer(&mut solo, 2, round.sequence - 1);
+    assert!(!solo.core.is_lead_confirmed(round));
+    answer(&mut solo, 2, round.sequence);
+    assert!(solo.core.is_lead_confirmed(round));
+    solo.core.step_down();
+    assert!(!solo.core.is_lead_confirmed(round));
+}
+
+#[test]
 fn a_floor_without_an_index_does_not_hide_that_a_transfer_is_declined() {
     let mut solo = Solo::settled_leader(3, 5, &[]);
     solo.core.set_read_floor(u64::MAX);

@@ -41,6 +41,7 @@
 //! | every replica catches up while the load goes on | `catch_up` | after the faults |
 //! | stale entries do not keep a log full | `catch_up` | before the faults end |
 //! | scripts are atomic, and do what they reply | `scripts` | reply |
+//! | a backup is one moment, and has the states of the log | `backups` | every backup, end |
 //! | commands take effect as they are answered | `commands` | end |
 //! | a lock lasts its length in true time; with right clocks, absolute times stay | `locks` | end |
 //! | a lock has one holder, waiters take turns, and only the newest token writes | `holders` | end |
@@ -59,6 +60,7 @@
 //! Invariant: a checker only reads; it never changes what happens next.
 
 pub(crate) mod archive;
+pub(crate) mod backups;
 mod bounds;
 pub(crate) mod catch_up;
 pub(crate) mod chronicle;
@@ -201,6 +203,7 @@ pub(crate) struct Checkers {
     pub(crate) chronicle: chronicle::Chronicle,
     pub(crate) service: service::Service,
     pub(crate) scripts: scripts::Scripts,
+    pub(crate) backups: backups::Backups,
     stale_reads: stale_reads::StaleReads,
     users: users::Users,
     pub(crate) excused: excused::Excused,
@@ -235,6 +238,7 @@ impl Checkers {
             chronicle: chronicle::Chronicle::default(),
             service: service::Service::default(),
             scripts: scripts::Scripts::default(),
+            backups: backups::Backups::default(),
             stale_reads: stale_reads::StaleReads::default(),
             users: users::Users::default(),
             excused: excused::Excused::default(),
@@ -274,6 +278,7 @@ impl Checkers {
         for view in machine.group_views() {
             let replica = ReplicaKey { node, group: view.group };
             self.bounds.group(replica, &view)?;
+            self.backups.observe(view.group, view.commit_index, now_us);
             self.readiness.observe(replica, &view, |index| machine.term_at(view.group, index))?;
             self.witnesses.check(replica, shard, &view, (nodes, &self.chronicle), now_us)?;
             let reported = machine.lost(view.group);

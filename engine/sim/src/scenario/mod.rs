@@ -9,7 +9,7 @@ mod plans;
 use self::plans::{
     busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, leased, one_wrong_clock,
     outgrown_for_long, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads, small_cache,
-    snapshots_under_load, three, watched, with_handicap, with_large_values, with_locks, with_many_spares,
+    snapshots_under_load, three, watched, with_backups, with_handicap, with_large_values, with_locks, with_many_spares,
     with_one_ring_node, with_scripts, with_spares, with_tenant, without_snapshots, wrong_clocks,
 };
 use crate::checkers::Violation;
@@ -569,6 +569,13 @@ pub const SCENARIOS: &[Scenario] = &[
         with_scripts,
         crash_leaders_inside_writes,
         "Lua scripts and plain commands change the same keys, while leaders lose their power",
+    ),
+    scenario(
+        "backups",
+        50,
+        with_backups,
+        crash_leaders_inside_writes,
+        "backups are taken while leaders lose their power",
     ),
     drawn(
         "leader-disk-pauses",

@@ -182,6 +182,10 @@ pub(super) fn with_scripts(seed: u64) -> RunPlan {
     RunPlan { scripts: true, ..RunPlan::calm(seed, 3, 1, 1) }
 }
 
+pub(super) fn with_backups(seed: u64) -> RunPlan {
+    RunPlan { backups: true, ..RunPlan::calm(seed, 3, 2, 6) }
+}
+
 /// A random plan of a rare kind: the first one that is drawn from seeds which `seed` stands for.
 fn drawn_until(seed: u64, is_of_kind: fn(&RunPlan) -> bool) -> RunPlan {
     let mut seeds = Random::stream(seed, "plans of a kind");

@@ -10,6 +10,7 @@
 //! part.
 //! The phases of a run are in `run.rs`.
 
+mod backups;
 mod carry;
 mod client;
 mod commands;
@@ -44,6 +45,7 @@ mod watchers;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use self::backups::BackupClient;
 use self::client::SimClient;
 use self::commands::Commands;
 use self::lockers::Locker;
@@ -120,6 +122,7 @@ pub(crate) struct World {
     pub(crate) lockers: BTreeMap<usize, Locker>,
     pub(crate) pipelines: Pipelines,
     scripts: ScriptClient,
+    backups: BackupClient,
     pub(crate) history: History,
     pub(crate) commands: Commands,
     /// Stale reads with an age bound: (index in the history, bound in milliseconds).
@@ -164,6 +167,7 @@ impl World {
             lockers: lockers::draw(&plan),
             pipelines: Pipelines::new(&plan),
             scripts: ScriptClient::new(&plan),
+            backups: BackupClient::new(&plan),
             history: History::default(),
             commands: Commands::new(&plan),
             bounded: Vec::new(),
@@ -270,6 +274,7 @@ impl World {
                 self.redis_step(&event);
                 Ok(())
             }
+            Event::Backups { timer } => self.backups_timer(timer),
             Event::Tenant => self.tenant_step(),
             Event::Watchers => self.watchers_step(),
             Event::Probes => self.probes_step(),
@@ -367,6 +372,7 @@ impl World {
         match found.party(side) {
             Party::Client { .. } if self.pipelines.has_link(link) => self.pipeline_part(link, part),
             Party::Client { .. } if self.scripts.has_link(link) => self.script_part(link, part),
+            Party::Client { .. } if self.backups.has_link(link) => self.backup_part(link, part),
             Party::Client { client, .. } if self.is_watch_link(client, link) => self.watcher_part(client, link, part),
             Party::Client { client, generation } => self.client_part(client, generation, link, part),
             Party::Shard { node, .. } if self.nodes[node].state == SimNodeState::Paused => {

@@ -14,10 +14,6 @@ use crate::state_machine::StateMachine;
 /// The ticks between a failed attempt to take a snapshot and the next one.
 const PAUSE_TICKS: u32 = 40;
 
-/// An operator gets this many times the timeout of a peer. A snapshot is written at a bounded rate, and a backup may go
-/// to a slow medium.
-const OPERATOR_TIMEOUT_FACTOR: u32 = 30;
-
 /// The work of commands makes a snapshot due at `log_bytes` divided by this factor, because a command handles a byte
 /// several times more slowly than a put. The work must also reach `state_percent` of the state times this factor, or
 /// snapshots would cost more than they save.
@@ -58,10 +54,6 @@ impl Catalog {
         SnapshotName { group: self.group.0, index }
     }
 
-    pub(super) fn operator_timeout_ticks(&self) -> u32 {
-        self.settings.timeout_ticks.saturating_mul(OPERATOR_TIMEOUT_FACTOR)
-    }
-
     pub(super) fn is_due(&self, state: &AppliedState) -> bool {
         self.wanted || self.postponed.is_log_long || self.has_grown(1, state)
     }
@@ -83,7 +75,7 @@ impl Catalog {
         let (me, voters) = (core.config().id, core.membership().voters());
         self.postponed.ticks = self.postponed.ticks.saturating_add(1);
         let is_overdue =
-            self.wanted || self.has_grown(2, state) || self.postponed.ticks > self.operator_timeout_ticks();
+            self.wanted || self.has_grown(2, state) || self.postponed.ticks > self.settings.operator_timeout_ticks();
         port.background.spares_clients()
             && !is_overdue
             && !port.budget.stagger.is_turn_of(me, voters, &mut self.postponed.quiet_ticks)

@@ -7,19 +7,18 @@
 //!   receive.rs   chunks -> part file and a new state machine -> finished -> installed
 //!   load.rs      the installed file -> the keys of a state that was installed hollow
 //!   requests.rs  an operator waits for a snapshot, and before that for the replica to catch up (catching_up.rs)
-//!   backup.rs    an operator reads a finished file
 //! ```
-//! Only the last two reply to clients.
+//! Only the last one replies to clients.
 //!
 //! A snapshot's *mark* is the WAL record that names its file. A *hollow* state has the position and the hash of a
 //! snapshot, but not yet its keys. A *starved* replica waits for memory. A *slice* is a bounded piece of a long task.
+//! A snapshot is *pinned* while a backup needs it (`ports/pins.rs`).
 //!
 //! Invariants:
 //! - A replica takes at most one snapshot at a time, and receives at most one. Writes continue meanwhile.
 //! - A snapshot that cannot be taken or sent does not stop the node. It is reported, and tried again.
 //! - The `Budget` of the shard bounds the bytes that all its groups write and send per tick. Within that, `background` sets the pace.
 
-mod backup;
 mod catalog;
 mod catching_up;
 mod compact;
@@ -31,16 +30,14 @@ mod take;
 
 use ringraft_net::wire::{AdminRefusal, AdminReply, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, RaftCore, Role};
-use ringraft_wal::{SnapshotDone, SnapshotMark};
+use ringraft_wal::{SnapshotDone, SnapshotMark, SnapshotName};
 
-use self::backup::BackupReaders;
 use self::catalog::{Catalog, Postponed};
 use self::catching_up::{CatchingUp, Caught};
 use self::compact::Compaction;
 use self::load::SnapshotLoader;
 use self::receive::{Installed, SnapshotReceiver};
-pub(crate) use self::requests::Purpose;
-use self::requests::SnapshotRequests;
+use self::requests::{SPREAD_MS_MAX, SnapshotRequests};
 use self::send::SnapshotSender;
 use self::take::SnapshotTaker;
 use super::apply::AppliedState;
@@ -52,6 +49,7 @@ use crate::background::{Pace, Task};
 use crate::limits::Limits;
 use crate::ports::clients::{Clients, Requester};
 use crate::ports::io::{Budget, Handled, Replies, SnapshotPort};
+use crate::ports::pins::Pins;
 use crate::ports::settings::SnapshotSettings;
 use crate::ports::storage::Storage;
 use crate::ports::warnings::OUTGROWN;
@@ -68,7 +66,6 @@ pub(crate) struct Snapshots {
     loader: Option<Box<SnapshotLoader>>,
     catching_up: CatchingUp,
     requests: SnapshotRequests,
-    backups: BackupReaders,
 }
 
 /// A chunk of a snapshot, as a leader has sent it.
@@ -103,7 +100,6 @@ impl Snapshots {
             loader: None,
             catching_up: CatchingUp::default(),
             requests: SnapshotRequests::default(),
-            backups: BackupReaders::default(),
         }
     }
 
@@ -160,10 +156,11 @@ impl Snapshots {
         self.receiver.file_bytes()
     }
 
-    /// Whether a backup reads a file that could be removed otherwise.
-    pub(crate) fn are_held_by_backup(&self, storage: &Storage) -> bool {
+    /// Whether a backup has pinned a file that could be removed otherwise.
+    pub(crate) fn are_held_by_backup(&self, pins: &Pins, storage: &Storage) -> bool {
         let marks = storage.wal.continued_marks(self.catalog.group.0);
-        self.catalog.files.iter().any(|index| self.backups.uses(*index) && !rules::is_snapshot_needed(*index, marks))
+        let is_held = |index: &Index| pins.has(self.catalog.name(*index)) && !rules::is_snapshot_needed(*index, marks);
+        self.catalog.files.iter().any(is_held)
     }
 
     /// The starved follower `node` asks for a snapshot that covers the entry `applied`.
@@ -172,14 +169,16 @@ impl Snapshots {
     }
 
     /// The number of snapshot files, including unfinished ones, and their estimated total bytes. A file without a mark
-    /// is assumed to have `state_bytes`.
+    /// is assumed to have `state_bytes`, unless it is parked: it then has only what is written.
     pub(crate) fn files(&self, state_bytes: u64, storage: &Storage) -> (usize, u64) {
         let marks = storage.wal.snapshot_marks(self.catalog.group.0);
         let bytes =
             |index: Index| marks.iter().find(|mark| mark.index == index).map_or(state_bytes, |mark| mark.file_bytes);
-        let unfinished = [self.taker.index(), self.receiver.index()].into_iter().flatten();
-        let files = self.catalog.files.iter().copied().chain(unfinished);
-        (files.clone().count(), files.map(bytes).sum())
+
+        let taken_bytes = self.taker.parked_bytes().or(self.taker.index().map(bytes));
+        let others = self.catalog.files.iter().copied().chain(self.receiver.index());
+        let sizes = others.map(bytes).chain(taken_bytes);
+        (sizes.clone().count(), sizes.sum())
     }
 
     /// Whether a new snapshot lacks only the space for its mark in the log.
@@ -208,23 +207,20 @@ impl Snapshots {
     }
 
     /// Whether a turn may have work to do here.
-    pub(super) fn want_turn(&self) -> bool {
-        self.taker.index().is_some()
-            || self.sender.is_active()
-            || self.backups.any_waits()
-            || self.is_loading()
-            || self.receiver.has_chunk()
+    pub(super) fn want_turn(&self, machine: &StateMachine) -> bool {
+        self.taker.has_work(machine) || self.sender.is_active() || self.is_loading() || self.receiver.has_chunk()
     }
 
     /// Whether a tick would have nothing to do here.
     pub(super) fn are_idle(&self, state: &AppliedState, storage: &Storage) -> bool {
-        !self.want_turn()
+        !self.want_turn(state.machine())
+            && self.taker.index().is_none()
+            && state.stop_at.is_none()
             && self.receiver.index().is_none()
             && !self.sender.has_wishes()
             && self.catalog.releases.is_none()
             && self.catching_up.is_empty()
             && self.requests.is_empty()
-            && self.backups.is_empty()
             && !self.compaction.is_deferred()
             && self.catalog.pause_ticks == 0
             && !self.catalog.is_due(state)
@@ -242,7 +238,6 @@ impl Snapshots {
     pub(super) fn tick_operators(&mut self, durable: Index, replies: &mut Replies<'_>) {
         self.requests.tick(self.catalog.group.0, durable, self.catalog.failure.take().as_deref(), replies);
         self.catalog.wanted |= !self.requests.is_empty() && self.taker.index().is_none(); // retry a failed attempt
-        self.backups.tick(replies.clients);
     }
 
     /// Sets memory aside for a hollow state, and serves the followers that are starved.
@@ -262,7 +257,10 @@ impl Snapshots {
         port: &mut SnapshotPort<'_>,
     ) {
         let written = [self.taker.index(), self.receiver.index(), self.loader.as_ref().map(|loader| loader.index())];
-        let is_in_use = |index| written.contains(&Some(index)) || self.sender.uses(index) || self.backups.uses(index);
+        let (group, pins) = (self.catalog.group.0, &port.budget.pins);
+        let is_in_use = |index| {
+            written.contains(&Some(index)) || self.sender.uses(index) || pins.has(SnapshotName { group, index })
+        };
         self.catalog.remove_obsolete(is_in_use, port.storage);
         self.compaction.run(&self.catalog, &self.sender, replication, state.last_applied(), port.storage);
         if let Some(index) = self.catalog.releases {
@@ -276,17 +274,32 @@ impl Snapshots {
             self.catalog.wanted |=
                 port.storage.snapshot_index(self.catalog.group) < index && self.taker.index().is_none();
         }
+
+        // A backup that has ended needs no stop and no parked snapshot any more.
+        state.stop_at.take_if(|index| !port.budget.pins.has(self.catalog.name(*index)));
+        self.taker.tick_parked(&mut self.catalog, state, port);
+
         let may_start = self.catalog.pause_ticks == 0 && !port.budget.is_crowded && self.receiver.index().is_none();
         if may_start && self.catalog.is_due(state) && !self.catalog.postpones(&replication.core, state, port) {
             self.taker.start(&mut self.catalog, &replication.core, state, port);
         }
+        self.raise_pace(state.machine().snapshot_bytes(), replication.core.config().tick_us, port);
+    }
 
+    /// Raises the pace of the shard's snapshots to what this replica needs for its own, which has `bytes`.
+    fn raise_pace(&mut self, bytes: u64, tick_us: u64, port: &mut SnapshotPort<'_>) {
         let is_needed = self.catalog.wanted || (self.catalog.was_wanted && self.taker.index().is_some());
+        let is_pinned = self.taker.index().is_some_and(|index| port.budget.pins.has(self.catalog.name(index)));
         if is_needed {
             port.background.note_copy_snapshot();
         }
-        let bytes = state.machine().snapshot_bytes();
-        let asked = self.requests.pace(self.taker.index(), bytes, replication.core.config().tick_us, port.background);
+
+        let mut asked = self.requests.pace(self.taker.index(), bytes, tick_us, port.background);
+        if is_pinned {
+            port.background.note_backup_snapshot();
+            let of_backup = port.background.copy_share(Task::Snapshot, Pace::RELAXED);
+            asked = asked.max(Some(of_backup.max(Pace::within(bytes, SPREAD_MS_MAX))));
+        }
 
         // The log may need this snapshot to shrink, so a low limit of copies does not slow it.
         let unasked = if is_needed { port.background.copy_pace(Pace::BRISK).max(Pace::BRISK) } else { Pace::RELAXED };
@@ -306,7 +319,6 @@ impl Snapshots {
         for (task, pace) in [
             (Task::Snapshot, self.taker.pace(&state.machine, port)),
             (Task::Send, self.sender.ready(port).map(|_| port.background.copy_share(Task::Send, Pace::BRISK))),
-            (Task::Backup, self.backups.ready(port).map(|_| port.background.copy_share(Task::Backup, Pace::BRISK))),
             // The receiver must keep up with a sender that has room.
             (Task::Load, loads.then(|| port.background.copy_pace(Pace::BRISK).max(Pace::AWAITED))),
         ] {
@@ -325,7 +337,6 @@ impl Snapshots {
         match (task, self.loader.as_mut().filter(|loader| loader.may_read())) {
             (Task::Snapshot, _) => self.taker.slice(&mut self.catalog, &mut state.machine, port),
             (Task::Send, _) => self.sender.slice(&self.catalog, port),
-            (Task::Backup, _) => self.backups.slice(&self.catalog, port),
             (_, Some(loader)) if !self.receiver.has_chunk() => loader.slice(&self.catalog, port.storage),
             _ => self.receiver.slice(&self.catalog, core.term(), port),
         }
@@ -548,12 +559,11 @@ impl Snapshots {
         clients: &Clients,
     ) -> Vec<(Requester, AdminReply)> {
         let mut replies = Vec::new();
-        for (requester, caught) in self.catching_up.tick(core, applied, self.catalog.operator_timeout_ticks(), clients)
+        for (requester, caught) in
+            self.catching_up.tick(core, applied, self.catalog.settings.operator_timeout_ticks(), clients)
         {
             let handled = match caught {
-                Caught::Up { timeout_ms } => {
-                    self.request(Purpose::Operator { timeout_ms }, requester, applied, storage)
-                }
+                Caught::Up { timeout_ms } => self.request(timeout_ms, requester, applied, storage),
                 Caught::Behind(reason) => {
                     // A snapshot of what is applied still frees the log, which may be why the operator has asked.
                     self.catalog.wanted |= storage.snapshot_index(self.catalog.group) < applied;
@@ -570,46 +580,57 @@ impl Snapshots {
     }
 
     /// Takes an operator's request for a snapshot. Replies at once if a durable snapshot already covers it.
-    pub(crate) fn request(
-        &mut self,
-        purpose: Purpose,
-        requester: Requester,
-        applied: Index,
-        storage: &Storage,
-    ) -> Handled {
-        let index = purpose.index(applied);
+    fn request(&mut self, timeout_ms: u64, requester: Requester, applied: Index, storage: &Storage) -> Handled {
+        let index = applied.max(1);
         let durable = storage.durable_snapshot_index(self.catalog.group);
         if durable >= index {
             return Handled::Now(AdminReply::SnapshotTaken { group: self.catalog.group.0, index: durable });
         }
-        let handled = self.requests.add(purpose, requester, applied, &self.catalog);
+        let handled = self.requests.add(timeout_ms, requester, applied, &self.catalog);
         if matches!(handled, Handled::Later) {
             self.catalog.wanted |= self.taker.index() < Some(index);
         }
         handled
     }
 
-    /// Takes an operator's request for the piece at `offset` of the snapshot `index`.
-    pub(crate) fn read_backup(
-        &mut self,
-        index: Index,
-        offset: u64,
-        requester: Requester,
-        port: &mut SnapshotPort<'_>,
-    ) -> Handled {
-        self.backups.add(index, offset, requester, &self.catalog, port.storage)
+    /// Begins the snapshot for which the state has stopped, and lets the state go on.
+    pub(super) fn begin_pinned(&mut self, core: &RaftCore, state: &mut AppliedState, port: &mut SnapshotPort<'_>) {
+        state.stop_at = None;
+
+        // A snapshot that is arriving will replace this state.
+        if self.receiver.index().is_none() {
+            self.taker.start_parked(&mut self.catalog, core, state, port);
+        }
     }
 
-    /// Replies with the piece that was read for an operator.
-    pub(super) fn on_backup_done(&mut self, done: &SnapshotDone, replies: &mut Replies<'_>) {
-        self.backups.on_read(done, replies);
+    /// The size of the pinned snapshot `index`, or `None` while it is not finished.
+    ///
+    /// # Errors
+    /// This replica will never have that snapshot.
+    pub(crate) fn pinned_file(
+        &self,
+        index: Index,
+        state: &AppliedState,
+        storage: &Storage,
+    ) -> Result<Option<u64>, String> {
+        if state.stop_at == Some(index) || self.taker.index() == Some(index) {
+            return Ok(None);
+        }
+
+        let group = self.catalog.group.0;
+        let mark = storage.wal.snapshot_marks(group).iter().find(|mark| mark.index == index);
+        match (mark.filter(|_| self.has_file(index)), self.taker.failure_of(index)) {
+            (Some(mark), _) => Ok(Some(mark.file_bytes)),
+            (None, Some(why)) => Err(format!("it cannot take a snapshot of group {group}: {why}")),
+            (None, None) => Err(format!("its replica of group {group} no longer has the state of entry {index}")),
+        }
     }
 
     /// Refuses all waiting operators, because the node drops this replica.
     pub(super) fn close_operators(&mut self, replies: &mut Replies<'_>) {
         let message = format!("the replica of group {} was discarded", self.catalog.group.0);
         let reply = AdminReply::Refused { code: AdminRefusal::Failed, message };
-        for requester in self.catching_up.drain().chain(self.requests.drain()).chain(self.backups.drain()) {
+        for requester in self.catching_up.drain().chain(self.requests.drain()) {
             replies.admin(requester, &reply);
         }
     }

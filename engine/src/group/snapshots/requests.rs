@@ -14,31 +14,12 @@ use crate::ports::io::{Handled, Replies};
 const REQUESTS_MAX: usize = 16;
 
 /// The longest time over which a requested snapshot is spread.
-const SPREAD_MS_MAX: u64 = 60_000;
+pub(super) const SPREAD_MS_MAX: u64 = 60_000;
 
-/// Why a snapshot is asked for.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Purpose {
-    /// The snapshot must cover all applied entries. `timeout_ms` is the client's timeout, or 0 if it sent none.
-    Operator { timeout_ms: u64 },
-    /// The snapshot must cover the entry `needed`. The client asks again until such a snapshot exists.
-    Backup { needed: Index },
-}
-
-impl Purpose {
-    /// The entry that the snapshot must cover.
-    pub(super) fn index(self, applied: Index) -> Index {
-        if let Self::Backup { needed } = self { needed } else { applied }.max(1)
-    }
-
-    /// The time over which to spread the writing of the snapshot. It is 70% of an operator's timeout, which leaves the
-    /// rest for the flushes.
-    fn within_ms(self) -> u64 {
-        match self {
-            Self::Operator { timeout_ms } => (timeout_ms * 7 / 10).min(SPREAD_MS_MAX),
-            Self::Backup { .. } => SPREAD_MS_MAX,
-        }
-    }
+/// The time over which to spread the writing of a snapshot. It is 70% of the operator's timeout, which leaves the rest
+/// for the flushes. A client that has sent no timeout has 0.
+fn spread_ms(timeout_ms: u64) -> u64 {
+    (timeout_ms * 7 / 10).min(SPREAD_MS_MAX)
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -46,7 +27,8 @@ struct SnapshotRequest {
     requester: Requester,
     /// The entry that the snapshot must cover.
     index: Index,
-    purpose: Purpose,
+    /// The time over which to spread the writing of the snapshot.
+    within_ms: u64,
     /// The time that is left for writing the snapshot. It drops to 0 if the request has to wait for another snapshot.
     left_us: u64,
     ticks_left: u32,
@@ -74,22 +56,19 @@ impl SnapshotRequests {
     ) -> Option<Pace> {
         let pace = |request: &mut SnapshotRequest| {
             request.left_us = if taking < Some(request.index) { 0 } else { request.left_us.saturating_sub(tick_us) };
-            let pace = Pace::within(bytes, request.purpose.within_ms());
-            match (request.purpose, request.left_us) {
-                (Purpose::Operator { .. }, 0) => Pace::FULL,
-                (Purpose::Operator { .. }, _) => pace.max(background.share(Task::Snapshot, Pace::STEADY)),
-                (Purpose::Backup { .. }, 0) => pace.max(background.copy_share(Task::Snapshot, Pace::BRISK)),
-                (Purpose::Backup { .. }, _) => pace.max(background.copy_share(Task::Snapshot, Pace::RELAXED)),
+            if request.left_us == 0 {
+                return Pace::FULL;
             }
+            Pace::within(bytes, request.within_ms).max(background.share(Task::Snapshot, Pace::STEADY))
         };
         self.waiting.iter_mut().map(pace).max()
     }
 
     /// Adds a request, or refuses it if its entry is not applied yet or too many operators wait.
-    pub(super) fn add(&mut self, purpose: Purpose, requester: Requester, applied: Index, catalog: &Catalog) -> Handled {
+    pub(super) fn add(&mut self, timeout_ms: u64, requester: Requester, applied: Index, catalog: &Catalog) -> Handled {
         let group = catalog.group.0;
         let refuse = |message| Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
-        let index = purpose.index(applied);
+        let index = applied.max(1);
         if index > applied {
             return refuse(format!("this replica of group {group} has applied entry {applied}, but needs {index}"));
         }
@@ -99,9 +78,9 @@ impl SnapshotRequests {
         self.waiting.push(SnapshotRequest {
             requester,
             index,
-            purpose,
-            left_us: purpose.within_ms() * 1_000,
-            ticks_left: catalog.operator_timeout_ticks(),
+            within_ms: spread_ms(timeout_ms),
+            left_us: spread_ms(timeout_ms) * 1_000,
+            ticks_left: catalog.settings.operator_timeout_ticks(),
         });
         Handled::Later
     }
@@ -152,9 +131,9 @@ mod tests {
             let parsed = frame::parse(&bytes, &Limits::default()).unwrap().unwrap();
             assert_eq!(view_admin_request(parsed.head).unwrap(), asked);
             assert!(seconds != Some(1) || parsed.tail == [0xe8, 3, 0, 0]);
-            let purpose = Purpose::Operator { timeout_ms: admin_timeout_ms(parsed.tail) };
-            let left_us = purpose.within_ms() * 1_000;
-            let request = SnapshotRequest { requester: Requester::EPOCH, index: 1, purpose, left_us, ticks_left: 9 };
+            let within_ms = spread_ms(admin_timeout_ms(parsed.tail));
+            let left_us = within_ms * 1_000;
+            let request = SnapshotRequest { requester: Requester::EPOCH, index: 1, within_ms, left_us, ticks_left: 9 };
             SnapshotRequests { waiting: vec![request] }
                 .pace(Some(1), 100 << 20, 25_000, &Background::default())
                 .unwrap()

@@ -1,5 +1,9 @@
 //! Takes a snapshot. Slices of the state become chunks of a file, while entries continue to be applied.
 //!
+//! The groups of a shard write their snapshots one after the other, because the disk has space for only one more. But
+//! those of a backup must all begin at the same moment. So they are *parked* until it is their turn: a parked snapshot
+//! writes only the old values of the keys that change, which would otherwise fill the memory.
+//!
 //! Invariants:
 //! - One slice or one chunk is in progress at a time.
 //! - A tick writes at most its budget plus one chunk, unless [`PENDING_BYTES_MAX`] is exceeded or writes wait for it.
@@ -17,8 +21,7 @@ use crate::group::membership::encode::members_of;
 use crate::group::replication::Replication;
 use crate::group::rules::{self, FileStage};
 use crate::ports::fatal::Fatal;
-use crate::ports::io::SnapshotPort;
-
+use crate::ports::io::{Budget, SnapshotPort};
 use crate::ports::storage::FileOwner;
 use crate::ports::warnings::SNAPSHOTS;
 use crate::snapshot::{ChunkWriter, FileHead};
@@ -41,6 +44,10 @@ struct Taking {
     /// The bytes written so far.
     offset: u64,
     stage: TakeStage,
+    /// `Some` while the snapshot waits for its turn: the ticks in a row for which the disk has had no space for it.
+    parked: Option<u32>,
+    /// The growth of the log that this snapshot covers.
+    growth: LogGrowth,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +63,28 @@ enum TakeStage {
 }
 
 impl Taking {
+    /// Whether the snapshot is parked, and its old values do not fill a slice. A slice would then copy other keys too.
+    fn rests(&self, machine: &StateMachine) -> bool {
+        self.parked.is_some()
+            && self.stage == TakeStage::Copying
+            && self.writer.is_some()
+            && (machine.snapshot_pending_bytes() as u64) < SLICE_BYTES
+    }
+
+    /// The most bytes of old values that the snapshot may keep. All parked ones together get as much as one that runs.
+    fn old_value_bytes_max(&self, port: &SnapshotPort<'_>) -> usize {
+        let sharers = if self.parked.is_some() { port.budget.parked.max(1) } else { 1 };
+        port.capacity.old_value_bytes_max() / sharers
+    }
+
+    /// Gives up the snapshot's turn, or its place among the parked ones.
+    fn leave(&self, budget: &mut Budget) {
+        match self.parked {
+            Some(_) => budget.parked -= 1,
+            None => budget.taking = None,
+        }
+    }
+
     /// Copies the next slice of the state, unless a chunk still waits to be written. Returns the work.
     fn copy_slice(&mut self, machine: &mut StateMachine, slice_bytes: usize) -> usize {
         let Some(writer) = self.writer.as_mut().filter(|_| self.chunks.is_empty()) else { return 0 };
@@ -104,6 +133,8 @@ impl Taking {
 #[derive(Debug, Default)]
 pub(super) struct SnapshotTaker {
     taking: Option<Taking>,
+    /// The index of the last snapshot that has failed, and the reason.
+    failure: Option<(Index, String)>,
 }
 
 impl SnapshotTaker {
@@ -112,8 +143,22 @@ impl SnapshotTaker {
         self.taking.as_ref().map(|taking| taking.name.index)
     }
 
-    /// Starts a snapshot of the applied state if the state has changed since the newest snapshot, or if that snapshot's
-    /// file is damaged. Does nothing while the shard takes another snapshot.
+    /// The bytes that are written of a snapshot that is parked.
+    pub(super) fn parked_bytes(&self) -> Option<u64> {
+        self.taking.as_ref().filter(|taking| taking.parked.is_some()).map(|taking| taking.offset)
+    }
+
+    /// Whether a snapshot is being taken that needs turns.
+    pub(super) fn has_work(&self, machine: &StateMachine) -> bool {
+        self.taking.as_ref().is_some_and(|taking| !taking.rests(machine))
+    }
+
+    /// Why the snapshot `index` has failed, if it has.
+    pub(super) fn failure_of(&self, index: Index) -> Option<&str> {
+        self.failure.as_ref().filter(|(failed, _)| *failed == index).map(|(_, why)| why.as_str())
+    }
+
+    /// Starts a snapshot of the applied state, unless the shard takes another one.
     pub(super) fn start(
         &mut self,
         catalog: &mut Catalog,
@@ -121,11 +166,60 @@ impl SnapshotTaker {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_>,
     ) {
+        if port.budget.taking.is_none() && self.taking.is_none() {
+            self.begin(catalog, core, state, port);
+            self.take_turn(catalog, port);
+        }
+    }
+
+    /// Starts a parked snapshot of the applied state. It replaces an older one that is being taken, because a state can
+    /// keep the old values for only one.
+    pub(super) fn start_parked(
+        &mut self,
+        catalog: &mut Catalog,
+        core: &RaftCore,
+        state: &mut AppliedState,
+        port: &mut SnapshotPort<'_>,
+    ) {
+        if self.index() != Some(state.last_applied()) {
+            self.put_off(catalog, state, port);
+            self.begin(catalog, core, state, port);
+        }
+    }
+
+    /// Gives a parked snapshot its turn if it can have it, or ends it if no backup can use it any more.
+    pub(super) fn tick_parked(&mut self, catalog: &mut Catalog, state: &mut AppliedState, port: &mut SnapshotPort<'_>) {
+        let Some(Taking { name, parked: Some(crowded_ticks), .. }) = &mut self.taking else { return };
+        *crowded_ticks = if port.budget.is_crowded { *crowded_ticks + 1 } else { 0 };
+
+        if !port.budget.pins.has(*name) {
+            self.put_off(catalog, state, port);
+        } else if *crowded_ticks > catalog.settings.timeout_ticks {
+            // The older snapshots are gone by now. So the parked ones take the space, and none of them could finish.
+            self.failure = Some((name.index, String::from("the disk has no space for it")));
+            self.put_off(catalog, state, port);
+        } else if *crowded_ticks == 0 && port.budget.taking.is_none() {
+            self.take_turn(catalog, port);
+        }
+    }
+
+    /// Makes the parked snapshot the one that the shard writes.
+    fn take_turn(&mut self, catalog: &Catalog, port: &mut SnapshotPort<'_>) {
+        if let Some(taking) = &mut self.taking {
+            taking.leave(port.budget);
+            taking.parked = None;
+            port.budget.taking = Some(catalog.group);
+        }
+    }
+
+    /// Begins a parked snapshot if the state has changed since the newest snapshot, or if that snapshot's file is
+    /// damaged.
+    fn begin(&mut self, catalog: &mut Catalog, core: &RaftCore, state: &mut AppliedState, port: &mut SnapshotPort<'_>) {
         let index = state.last_applied();
         let newest = port.storage.snapshot_index(catalog.group);
         let is_new = index > newest && !catalog.files.contains(&index);
         let replaces = index == newest && port.storage.wal.damaged_snapshots().any(|name| name == catalog.name(index));
-        if !(is_new || replaces) || port.budget.taking.is_some() || self.taking.is_some() || state.machine.is_hollow() {
+        if !(is_new || replaces) || state.machine.is_hollow() {
             return;
         }
         let Ok(members) = members_of(core.memberships().at(index)) else { return };
@@ -142,19 +236,32 @@ impl SnapshotTaker {
         };
         let mut chunks = VecDeque::new();
         let writer = Some(ChunkWriter::new(catalog.group, &file_head, &mut |chunk| chunks.push_back(chunk.to_vec())));
-        let (name, slice) = (catalog.name(head.last.index), Vec::new());
-        self.taking = Some(Taking { name, head, writer, slice, chunks, offset: 0, stage: TakeStage::Copying });
-        state.since_snapshot = LogGrowth::default();
+        self.taking = Some(Taking {
+            name: catalog.name(head.last.index),
+            head,
+            writer,
+            slice: Vec::new(),
+            chunks,
+            offset: 0,
+            stage: TakeStage::Copying,
+            parked: Some(0),
+            growth: std::mem::take(&mut state.since_snapshot),
+        });
         catalog.on_begun();
-        port.budget.taking = Some(catalog.group);
+        port.budget.parked += 1;
     }
 
     /// The pace for the next slice; `None` if a step is in flight or the budget is used up.
     pub(super) fn pace(&self, machine: &StateMachine, port: &SnapshotPort<'_>) -> Option<Pace> {
-        self.taking.as_ref().filter(|taking| taking.stage == TakeStage::Copying)?;
+        let taking = self.taking.as_ref().filter(|taking| taking.stage == TakeStage::Copying)?;
+
+        // The space that is left on a crowded disk is for the snapshot whose turn it is.
+        if taking.rests(machine) || (taking.parked.is_some() && port.budget.is_crowded) {
+            return None;
+        }
+
         let memory = &port.capacity.limits().memory;
-        let is_urgent = machine.snapshot_pending_bytes()
-            > PENDING_BYTES_MAX.min(port.capacity.old_value_bytes_max() / 4)
+        let is_urgent = machine.snapshot_pending_bytes() > PENDING_BYTES_MAX.min(taking.old_value_bytes_max(port) / 4)
             || (memory.wants_snapshots && memory.until_wait_bytes <= 0);
         if is_urgent { Some(Pace::FULL) } else { (port.budget.write_bytes > 0).then_some(port.budget.pace) }
     }
@@ -180,7 +287,8 @@ impl SnapshotTaker {
 
     /// Aborts the snapshot if an old value could not be kept for it.
     fn bound_pre_images(&mut self, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
-        if self.taking.is_some() && !machine.bound_pre_images(port.capacity.old_value_bytes_max()) {
+        let Some(taking) = &self.taking else { return };
+        if !machine.bound_pre_images(taking.old_value_bytes_max(port)) {
             catalog.wanted = true;
             let why = "keys change faster than it is written, and the memory has no space for their old values";
             self.fail(why, catalog, machine, port);
@@ -226,7 +334,9 @@ impl SnapshotTaker {
         let next = match (&done.result, taking.stage) {
             (Err(error), _) => Err(error.to_string()),
             (_, TakeStage::Writing(_)) => {
-                taking.offset += taking.chunks.pop_front().map_or(0, |chunk| chunk.len() as u64);
+                let chunk_bytes = taking.chunks.pop_front().map_or(0, |chunk| chunk.len() as u64);
+                taking.offset += chunk_bytes;
+                port.budget.written_bytes += chunk_bytes;
                 Ok(TakeStage::Copying)
             }
             _ => {
@@ -247,28 +357,51 @@ impl SnapshotTaker {
 
     /// Completes the snapshot if `index` is that of its mark.
     pub(super) fn on_mark_durable(&mut self, index: Index, port: &mut SnapshotPort<'_>) {
-        if self.taking.take_if(|taking| taking.stage == TakeStage::Marked && taking.name.index == index).is_some() {
+        let is_done = |taking: &mut Taking| taking.stage == TakeStage::Marked && taking.name.index == index;
+        if let Some(taking) = self.taking.take_if(is_done) {
             port.counters.snapshots_taken += 1;
             port.warnings.end(SNAPSHOTS);
-            port.budget.taking = None;
+            taking.leave(port.budget);
         }
     }
 
     /// Ends a snapshot that has failed, and warns the operator.
     fn fail(&mut self, why: &str, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
         port.warnings.error(SNAPSHOTS, catalog.cannot_take(why, machine));
+        self.failure = self.index().map(|index| (index, why.to_owned()));
         self.abort(catalog, machine, port);
     }
 
     /// Ends a snapshot that has failed or is no longer needed.
     pub(super) fn abort(&mut self, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
-        let Some(taking) = self.taking.take() else { return };
+        if self.discard(machine, port).is_some() {
+            port.counters.snapshots_failed += 1;
+            catalog.pause();
+        }
+    }
+
+    /// Ends a snapshot that has not failed. Whatever has made it due still holds.
+    fn put_off(&mut self, catalog: &mut Catalog, state: &mut AppliedState, port: &mut SnapshotPort<'_>) {
+        if let Some(growth) = self.discard(&mut state.machine, port) {
+            state.since_snapshot = state.since_snapshot.with(growth);
+            catalog.wanted |= catalog.was_wanted;
+        }
+    }
+
+    /// Drops the snapshot that is being taken, and returns the growth of the log that it would have covered.
+    fn discard(&mut self, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) -> Option<LogGrowth> {
+        let taking = self.taking.take()?;
         machine.abort_snapshot();
-        port.budget.taking = None;
-        port.counters.snapshots_failed += 1;
-        catalog.pause();
-        if !matches!(taking.stage, TakeStage::Finished | TakeStage::Marked) {
+        taking.leave(port.budget);
+
+        let has_part = match taking.stage {
+            TakeStage::Copying => taking.offset > 0,
+            TakeStage::Writing(_) | TakeStage::Finishing(_) => true,
+            TakeStage::Finished | TakeStage::Marked => false,
+        };
+        if has_part {
             port.storage.remove_part(taking.name);
         }
+        Some(taking.growth)
     }
 }

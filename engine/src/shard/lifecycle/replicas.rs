@@ -8,6 +8,7 @@
 //! - The log records which replicas a node holds, so a restart neither revives a dropped one nor loses a new one.
 //! - A replica is dropped only with proof that it is no longer needed.
 //! - A recreated replica votes for no candidate that lacks entries which the old one may have acknowledged.
+//! - A backup survives a move: a replica stays until its snapshot is finished, and that file until it is read.
 //! - Term and vote outlive a replica.
 //!
 //! Placement is decided elsewhere.
@@ -18,6 +19,7 @@ use ringraft_wal::{Beginning, RecoveredGroup, SnapshotName, WalError};
 use super::replica_start::{floor, make_group};
 use crate::group::membership::plan::Target;
 use crate::ports::fatal::Fatal;
+use crate::ports::pins::Pins;
 use crate::ports::storage::Storage;
 use crate::shard::control::Leaders;
 use crate::shard::groups::Groups;
@@ -46,6 +48,9 @@ pub enum ReplicaError {
     /// The replica leads or is in contact with a leader, so it is still a member.
     #[error("the replica of group {0} is in use: it still hears from its leader")]
     InUse(u32),
+    /// The replica has not finished its snapshot for a backup.
+    #[error("the replica of group {0} is taking a snapshot for a backup")]
+    Pinned(u32),
     /// The replica's log extends beyond the proof.
     #[error("the replica of group {group} holds entries up to {last}, behind {proof}: they may still be needed")]
     Needed {
@@ -62,7 +67,7 @@ impl ReplicaError {
     /// Whether the call may succeed if it is repeated later.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
-        matches!(self, Self::Busy(_) | Self::Full(_) | Self::InUse(_))
+        matches!(self, Self::Busy(_) | Self::Full(_) | Self::InUse(_) | Self::Pinned(_))
     }
 }
 
@@ -146,6 +151,9 @@ impl Replicas {
         if !rules::may_drop(replica) {
             return Err(ReplicaError::InUse(group));
         }
+        if shard.io.snapshots.pins.unfinished(id).is_some() {
+            return Err(ReplicaError::Pinned(group));
+        }
         let last = replica.core().last();
         let proof = rules::vote_floor_after_drop(last, proof).ok_or(ReplicaError::Needed { group, last, proof })?;
         let proof = proof.max(floor(shard.io.storage.wal.beginning(group)));
@@ -176,17 +184,19 @@ impl Replicas {
         }
     }
 
-    /// On each tick, removes one file of each replica whose drop is durable.
-    pub(in crate::shard) fn tick(&mut self, storage: &mut Storage) {
+    /// On each tick, removes one file of each replica whose drop is durable, unless a backup has pinned it.
+    pub(in crate::shard) fn tick(&mut self, pins: &Pins, storage: &mut Storage) {
         let durable = storage.wal.durable_sequence();
         self.dropped.retain_mut(|dropped| {
             if dropped.sequence > durable {
                 return true;
             }
-            let Some(index) = dropped.files.last().copied() else { return false };
-            let name = SnapshotName { group: dropped.group.0, index };
-            if storage.wal.remove_snapshot(name, false, &mut *storage.disk).is_ok() {
-                dropped.files.pop(); // removal fails during a read and is retried at a later tick
+            let name = |index: u64| SnapshotName { group: dropped.group.0, index };
+            let Some(at) = dropped.files.iter().rposition(|index| !pins.has(name(*index))) else {
+                return !dropped.files.is_empty();
+            };
+            if storage.wal.remove_snapshot(name(dropped.files[at]), false, &mut *storage.disk).is_ok() {
+                dropped.files.remove(at); // removal fails during a read and is retried at a later tick
             }
             true
         });

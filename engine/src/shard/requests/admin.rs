@@ -5,9 +5,9 @@ use ringraft_net::slots;
 use ringraft_net::wire::AdminCommand::{self, Plain};
 use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, drain_reply};
 use ringraft_raft::{GroupId, NodeId};
+use ringraft_wal::SnapshotName;
 
 use crate::group::Group;
-use crate::group::snapshots::Purpose;
 use crate::ports::clients::{Clients, ConnectionId, Requester};
 use crate::ports::io::{Handled, Io};
 use crate::shard::Shard;
@@ -63,14 +63,9 @@ impl Shard {
                 });
             }
             Plain(AdminRequest::ReadSnapshot { group, index, offset }) => {
-                return ask_replica(group, control, shard, |replica, io| match index {
-                    0 => {
-                        let applied = replica.state.last_applied();
-                        replica.snapshots.request(Purpose::Backup { needed: offset }, requester, applied, &io.storage)
-                    }
-                    _ => replica.snapshots.read_backup(index, offset, requester, &mut io.snapshot_port()),
-                });
+                return self.backups.read(SnapshotName { group, index }, offset, requester);
             }
+            Plain(AdminRequest::Backup(step)) => return self.backups.take(step, requester, shard),
             Plain(AdminRequest::Topology) => return Handled::Now(topology_reply(shard.settings)),
             Plain(AdminRequest::Reload) => return self.reloads.ask(requester),
             Plain(AdminRequest::Times) => {
@@ -97,11 +92,12 @@ fn authorize(request: &AdminRequest, client: ConnectionId, clients: &mut Clients
             ClusterRight::Nodes
         }
         AdminRequest::Access | AdminRequest::SetAccess { .. } => ClusterRight::Access,
-        AdminRequest::ReadSnapshot { .. } => ClusterRight::Backup,
+        AdminRequest::Backup(_) | AdminRequest::ReadSnapshot { .. } => ClusterRight::Backup,
     };
     if let Err(denied) = clients.caller(client).check_cluster(right) {
         let message = denied.to_string();
-        match change(request) {
+        let action = if right == ClusterRight::Backup { Some(String::from("make a backup")) } else { change(request) };
+        match action {
             Some(action) => clients.note_denied_as(client, "change", &action, &message, now_us),
             None => clients.note_denied(client, "see the state of the cluster", &message, now_us),
         }

@@ -216,7 +216,7 @@ impl HealthMonitor {
             self.log_fitted_at = shard.ticks;
         }
         let is_held_by_backup = shard.io.snapshots.is_crowded
-            && shard.groups.iter().any(|group| group.snapshots.are_held_by_backup(storage));
+            && shard.groups.iter().any(|group| group.snapshots.are_held_by_backup(&shard.io.snapshots.pins, storage));
         let is_log_stuck =
             is_log_full && (log.disk_full || has_timed_out(self.log_fitted_at, shard.ticks, shard.settings));
         let free_space_bytes = if is_log_stuck { disk.free_bytes.min(log_bytes).min(0) } else { disk.free_bytes };

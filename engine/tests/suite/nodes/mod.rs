@@ -2,6 +2,7 @@
 //!
 //! Invariants: see the name of each test; nothing acknowledged is ever lost.
 
+mod backups;
 mod cluster;
 mod disk_queue;
 mod leaders;
@@ -500,21 +501,6 @@ fn new_settings_reach_every_shard_and_who_asked_learns_of_it() {
     cluster.configuration = (None, Err(String::from("tick_ms is wrong")));
     let refused = AdminReply::Refused { code: AdminRefusal::Failed, message: String::from("tick_ms is wrong") };
     assert_eq!(cluster.administrate(2, 0, &AdminRequest::Reload), refused);
-}
-
-#[test]
-fn a_snapshot_is_read_piece_by_piece_and_stays_until_then() {
-    let mut cluster = cluster(3);
-    cluster.write(20);
-    let read = |index, offset| AdminRequest::ReadSnapshot { group: 3, index, offset };
-    let AdminReply::SnapshotTaken { index, .. } = cluster.administrate(1, 1, &read(0, 0)) else { panic!("a snapshot") };
-    let beginning = cluster.administrate(1, 1, &read(index, 0));
-    let AdminReply::SnapshotPiece { bytes, file_bytes } = beginning else { panic!("{beginning:?}") };
-    assert_eq!((bytes.len() as u64, bytes[..4].to_vec()), (file_bytes, b"RSNP".to_vec()));
-    for wrong in [read(index, file_bytes), read(index, 7), read(index + 1, 0)] {
-        assert!(matches!(cluster.administrate(1, 1, &wrong), AdminReply::Refused { .. }), "{wrong:?}");
-    }
-    assert!(matches!(cluster.administrate(1, 0, &read(0, 0)), AdminReply::Moved { group: 3, shard: 1 }));
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Golden bytes of admin requests and replies.
 
 use ringraft_net::frame;
-use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, EntryTimes};
+use ringraft_net::wire::{
+    self, AdminRefusal, AdminReply, AdminRequest, BackupFile, BackupSource, BackupStep, EntryTimes, GroupIndex,
+};
 
 use super::check;
 
@@ -241,4 +243,54 @@ fn pieces_of_a_snapshot() {
         09 0020000000000000 f3ffffff04000000 00000000 # SnapshotPiece: file_bytes, bytes, unused
     ";
     check_answers(&[("piece", answer, AdminReply::SnapshotPiece { file_bytes: 8_192, bytes: b"RSNP".to_vec() })]);
+}
+
+#[test]
+fn steps_of_a_backup() {
+    let question = r"
+        5252 01 0c 21000000 00000000 05000000 129604af aae8c8b9
+        0b 00 00000000000000000000000000000000000000000000000000000000000000 # Backup, Survey, unused
+    ";
+    check_question("survey", question, AdminRequest::Backup(BackupStep::Survey));
+
+    let question = r"
+        5252 01 0c 21000000 00000000 05000000 ef0baf1d e55172a8
+        0b 01 f4010000 000000000000000000000000000000000000000000000000000000 # Backup, Hold: time_ms, unused
+    ";
+    check_question("hold", question, AdminRequest::Backup(BackupStep::Hold { time_ms: 500 }));
+
+    let question = r"
+        5252 01 0c 2d000000 00000000 05000000 a315e43d 7849482e
+        03000000 0900000000000000 # group, index
+        0b 02 f2ffffff01000000 0000000000000000000000000000000000000000000000 # Backup, Pin: snapshots, unused
+    ";
+    check_question(
+        "pin",
+        question,
+        AdminRequest::Backup(BackupStep::Pin { snapshots: vec![GroupIndex { group: 3, index: 9 }] }),
+    );
+
+    let question = r"
+        5252 01 0c 21000000 00000000 05000000 4fe7efe9 6e249ded
+        0b 03 00000000000000000000000000000000000000000000000000000000000000 # Backup, Progress, unused
+    ";
+    check_question("progress", question, AdminRequest::Backup(BackupStep::Progress));
+
+    let view = r"
+        5252 01 0d 2f000000 00000000 05000000 8a26e1d5 6c6a7523
+        03000000 0900000000000000 # group, index
+        04000000 0800000000000000 00 01 # group, applied, is_busy, is_reluctant
+        0a e5ffffff01000000 e9ffffff01000000 00000000 # BackupView: led, sources, unused
+    ";
+    let led = vec![GroupIndex { group: 3, index: 9 }];
+    let sources = vec![BackupSource { group: 4, applied: 8, is_busy: false, is_reluctant: true }];
+    check_answers(&[("view", view, AdminReply::BackupView { led, sources })]);
+
+    let files = r"
+        5252 01 0d 21000000 00000000 05000000 eaefe434 5246c26c
+        03000000 0020000000000000 # group, file_bytes
+        0b f3ffffff01000000 0030000000000000 00000000 # BackupFiles: finished, written_bytes, unused
+    ";
+    let finished = vec![BackupFile { group: 3, file_bytes: 8_192 }];
+    check_answers(&[("files", files, AdminReply::BackupFiles { finished, written_bytes: 12_288 })]);
 }

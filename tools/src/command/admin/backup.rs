@@ -1,37 +1,31 @@
 //! `ringraft backup`: copies all data of a running cluster into one file. `ringraft backup verify` checks such a file.
 //!
-//! Invariants: a backup contains all writes acknowledged before it started, with each group as of one log entry. The
+//! Invariants: a backup is the state of the whole cluster at one moment, which is after the command has started. The
 //! file gets its final name only when it is complete, verified and durable. Memory use does not grow with the cluster.
 //! The target needs only to write, read and rename a file; locks, links and flushes are used where it has them. Every
 //! wait for a node is reported, and has an end.
 //!
-//! `copies.rs` fetches several groups at once, from the shards that `sources.rs` chooses.
+//! `ringraft_engine::backup` decides what the nodes are asked, and `copies.rs` asks them over `links.rs`.
 
 mod copies;
-mod fetch;
+mod links;
 mod output;
 mod progress;
-mod sources;
 mod verification;
 
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use ringraft_access::rfc3339;
-use ringraft_client::tokio::Client;
 use ringraft_engine::config::ClusterId;
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupGroup, BackupHead};
-use ringraft_net::slots;
-use ringraft_net::wire::{Consistency, Operation, Topology};
 use ringraft_tools::admin;
 use serde_json::json;
 
 pub(crate) use self::output::BackupOutput;
 use self::progress::Progress;
-use self::sources::Sources;
 pub(crate) use self::verification::verify;
 use crate::command::shared::client::{ClusterArgs, with_client};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
@@ -46,7 +40,7 @@ Examples:
   ringraft cluster start --dir ./restored --restore today.backup
 
 The cluster keeps serving, and progress goes to standard error. If permissions are on, the user needs the permission \
-`backup`. --timeout-ms limits each reply, not the whole backup.";
+`backup`. --timeout-ms limits the wait for a leader, not the whole backup.";
 
 const VERIFY_EXAMPLES: &str = "\
 Examples:
@@ -138,63 +132,23 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
     let mut out = BackupOutput::create(to)?;
     let progress = Progress::start("connecting to the cluster");
 
-    let (topology, needed) = with_client(target, async |client| {
+    let topology = with_client(target, async |client| {
         let topology = admin::welcome(&target.endpoints()?)?;
         let cluster_id = ClusterId(client.info().await?.cluster).to_string();
         let release = env!("CARGO_PKG_VERSION").to_owned();
         out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
-
-        let mut needed = Vec::new();
-        for group in 0..topology.groups {
-            progress.begin_group(group, topology.groups);
-            progress.set_activity("waiting for its leader");
-            needed.push(acknowledged_index(&client, group, topology.groups).await?);
-        }
-        Ok((topology, needed))
+        Ok(topology)
     })?;
 
-    progress.end_groups();
-    progress.set_activity("connecting to the nodes");
-    copies::copy_groups(greet_nodes(topology), &needed, &mut out, &progress)?;
+    let paused = copies::copy_groups(topology, target.timeout(), &mut out, &progress)?;
 
     progress.end_groups();
     progress.set_activity("flushing and verifying the backup");
     let finished = out.finish()?;
     drop(progress);
+    eprintln!("ringraft: the cluster held its writes for {:.1} ms", paused.as_secs_f64() * 1e3);
     if let Some((head, groups)) = finished {
         print_summary(&head, &groups, target.json);
     }
     Ok(SUCCESS)
-}
-
-/// A log index of `group` that covers all writes acknowledged so far.
-async fn acknowledged_index(client: &Client, group: u32, groups: u32) -> Result<u64> {
-    // A linearizable read of any key of the group gives such an index. Avoid a range read: the first one stalls the group
-    // while its keys are sorted.
-    let mut keys = (0_u32..).map(|number| number.to_string().into_bytes());
-    let key = keys.find(|key| slots::group_of_key(key, groups) == group).unwrap_or_default();
-    let answer = client.request_with(vec![Operation::Get { key }], Consistency::Linearizable, 0, None).await;
-    Ok(client.explained(answer).await.with_context(|| format!("group {group} does not answer"))?.position.index)
-}
-
-/// Asks all nodes at once for the addresses of their shards. A node that does not answer is tried last for every group.
-fn greet_nodes(mut topology: Topology) -> Sources {
-    let answers: Vec<_> = thread::scope(|scope| {
-        let ask = |node| thread::Builder::new().spawn_scoped(scope, move || admin::own_addresses(node).ok());
-        let asked: Vec<_> = topology.nodes.iter().map(ask).collect();
-        asked.into_iter().map(|thread| thread.ok()?.join().ok()?).collect()
-    });
-
-    let mut silent = Vec::new();
-    for (node, answer) in topology.nodes.iter_mut().zip(answers) {
-        match answer {
-            Some(addresses) => node.addresses = addresses,
-            None => silent.push(node.node),
-        }
-    }
-    let mut sources = Sources::new(topology);
-    for node in silent {
-        sources.note_failure(node);
-    }
-    sources
 }

@@ -24,7 +24,7 @@ const CHECK_BYTES: u64 = 4 << 20;
 /// The target of a backup has failed. Another node would not help.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write {}: {error}", path.display())]
-pub(super) struct BackupTargetError {
+struct BackupTargetError {
     path: PathBuf,
     error: io::Error,
 }
@@ -58,12 +58,6 @@ pub(super) struct Checkpoint {
     bytes: u64,
     /// It has read these bytes.
     reader: BackupReader,
-}
-
-impl Checkpoint {
-    pub(super) fn bytes(&self) -> u64 {
-        self.bytes
-    }
 }
 
 /// The output of a backup.
@@ -194,7 +188,7 @@ impl BackupOutput {
             return Ok(());
         }
 
-        let lost = "a node failed, and what was written to standard output cannot be taken back";
+        let lost = "what was written to standard output cannot be taken back";
         let file = self.file.as_mut().context(lost)?;
         let bytes = checkpoint.bytes;
         file.set_len(bytes).and_then(|()| file.seek(SeekFrom::Start(bytes))).map_err(of_target(&self.part))?;

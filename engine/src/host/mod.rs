@@ -58,6 +58,7 @@ use crate::topology::file::FileError;
 pub use self::bare_log::BareLog;
 pub use self::logging::standard_error;
 pub use self::machine::environment::{check_cores, locked_bytes, on_all_cores, raise_limit, usable_cores};
+pub use self::maintenance::checked_backup::CheckedBackup;
 pub use self::maintenance::reshard::change_shards;
 pub use self::maintenance::restore;
 pub use self::observer::{Observer, RoleChange};

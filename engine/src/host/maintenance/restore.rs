@@ -307,7 +307,7 @@ fn contents(dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
 
 /// Reads the backups; `each` gets the keys that are restored, with their groups in the backup. Returns the
 /// head with the earliest time, and the highest term and index.
-fn read(
+pub(super) fn read(
     backups: &[PathBuf],
     offsets: &mut LogOffsets,
     progress: &mut impl FnMut(u64, u64),

@@ -23,7 +23,7 @@ mod turns;
 mod watch;
 
 pub use flags::conditions::FailCondition;
-pub use flags::rivals::with_credentials_of;
+pub use flags::rivals::{SourceCredentials, SourceServer, with_credentials_of};
 pub use flags::{BenchArgs, PreloadWhen, Protocol, TargetName};
 pub use reporting::ended::{Ended, prepare_output};
 pub use reporting::goal::KEEPS_UP;

@@ -5,6 +5,7 @@
 use http::Uri;
 
 const INVALID: &str = "invalid host or port in the address: expected SCHEME://HOST:PORT";
+const ETCD_PORT: u16 = 2379;
 const REDIS_PORT: u16 = 6379;
 const SCHEMES: [&str; 6] = ["http", "https", "redis", "rediss", "valkey", "valkeys"];
 
@@ -47,6 +48,19 @@ impl RivalAddress {
         };
 
         Ok(Self { endpoint: endpoint_of(&url, usual_port)?, uses_tls: Some(uses_tls), database: 0 })
+    }
+
+    /// Reads `etcd://HOST[:PORT][/]`, or the same with `etcds://`.
+    pub(super) fn of_etcd_source(text: &str) -> Result<Self, String> {
+        let url = url_of(text)?.ok_or(INVALID)?;
+        if !matches!(url.path(), "" | "/") || url.query().is_some() {
+            return Err(
+                "the address has a path or a query: expected etcd://HOST:PORT; --prefix selects keys".to_owned()
+            );
+        }
+
+        let uses_tls = url.scheme_str().is_some_and(|scheme| scheme.eq_ignore_ascii_case("etcds"));
+        Ok(Self { endpoint: endpoint_of(&url, ETCD_PORT)?, uses_tls: Some(uses_tls), database: 0 })
     }
 
     fn without_scheme(text: &str) -> Self {

@@ -82,6 +82,62 @@ pub(crate) struct Rival {
     pub(crate) access: Access,
 }
 
+/// The same flags and variables for a command that names one system by a URL, as `ringraft import` does.
+#[derive(Clone, Debug)]
+pub struct SourceCredentials(RivalArgs);
+
+/// The server that a URL names.
+pub struct SourceServer {
+    /// Etcd, Redis or Valkey.
+    pub system: TargetName,
+    /// `HOST:PORT`.
+    pub endpoint: String,
+    /// Whether the URL has the number of a database.
+    pub names_database: bool,
+    /// Its login, TLS and database.
+    pub access: Access,
+}
+
+impl SourceCredentials {
+    /// Reads a URL, and the files that the flags name. No error repeats the URL.
+    pub fn server(&self, url: &str) -> Result<SourceServer, String> {
+        let scheme = url.split_once("://").map_or("", |(scheme, _)| scheme).to_ascii_lowercase();
+        let is_named = |(_, names): &(TargetName, RivalNames)| {
+            scheme.strip_prefix(names.flag).is_some_and(|rest| matches!(rest, "" | "s"))
+        };
+        let Some(number) = RIVALS.iter().position(is_named) else {
+            return Err(
+                "unknown scheme: expected redis://, rediss://, valkey://, valkeys://, etcd:// or etcds://".into()
+            );
+        };
+        let (system, mut names) = RIVALS[number];
+        self.refuse_flags_except(Some(system))?;
+
+        let mut credentials = self.0.0[number].clone();
+        let url = credentials.take_from(url);
+        let address = if system == TargetName::Etcd {
+            names.tls_scheme = "etcds";
+            RivalAddress::of_etcd_source(&url)?
+        } else {
+            RivalAddress::of_redis(&url)?
+        };
+
+        let access = credentials.access(system, names, std::slice::from_ref(&address))?;
+        let names_database = url.trim_end_matches('/').matches('/').count() > "//".len();
+        Ok(SourceServer { system, endpoint: address.endpoint, names_database, access })
+    }
+
+    /// Fails if a flag is given for another system than `used`, because its user counts on an effect.
+    pub fn refuse_flags_except(&self, used: Option<TargetName>) -> Result<(), String> {
+        for ((system, RivalNames { flag, .. }), credentials) in RIVALS.into_iter().zip(&self.0.0) {
+            if let Some(setting) = credentials.given.first().filter(|_| Some(system) != used) {
+                return Err(format!("--{flag}-{setting} is for a source that begins with {flag}:// or {flag}s://"));
+            }
+        }
+        Ok(())
+    }
+}
+
 impl BenchArgs {
     /// Moves users and passwords out of the addresses, which messages may then show.
     pub(crate) fn take_logins_from_addresses(&mut self) {
@@ -131,17 +187,9 @@ impl BenchArgs {
         let parse = if system == TargetName::Etcd { RivalAddress::of_etcd } else { RivalAddress::of_redis };
         let addresses = texts.iter().map(|text| parse(text)).collect::<Result<Vec<_>, _>>().map_err(wrong)?;
 
-        let tls = if credentials.uses_tls(names, &addresses).map_err(wrong)? {
-            let cluster_host = addresses.first().filter(|_| system != TargetName::Etcd).map(RivalAddress::host);
-            Some(TlsClient::load(&credentials.tls, cluster_host).map_err(wrong)?)
-        } else {
-            None
-        };
-
-        let login = credentials.login(system).map_err(wrong)?;
-        let database = addresses.first().map_or(0, |address| address.database);
+        let access = credentials.access(system, names, &addresses).map_err(wrong)?;
         let endpoints = addresses.into_iter().map(|address| address.endpoint).collect();
-        Ok(Some(Rival { endpoints, access: Access { names: Some(names), login, tls, database } }))
+        Ok(Some(Rival { endpoints, access }))
     }
 }
 
@@ -185,6 +233,20 @@ impl Credentials {
         let Some((scheme, userinfo, rest)) = split_userinfo(address) else { return address.to_owned() };
         self.of_address = PartialLogin::of_userinfo(userinfo);
         format!("{scheme}{rest}")
+    }
+
+    /// Reads the files, and decides how to get into the system at these addresses.
+    fn access(&self, system: TargetName, names: RivalNames, addresses: &[RivalAddress]) -> Result<Access, String> {
+        let tls = if self.uses_tls(names, addresses)? {
+            let cluster_host = addresses.first().filter(|_| system != TargetName::Etcd).map(RivalAddress::host);
+            Some(TlsClient::load(&self.tls, cluster_host)?)
+        } else {
+            None
+        };
+
+        let login = self.login(system)?;
+        let database = addresses.first().map_or(0, |address| address.database);
+        Ok(Access { names: Some(names), login, tls, database })
     }
 
     /// The scheme decides. Without one, a flag for TLS does.
@@ -276,6 +338,41 @@ impl FromArgMatches for RivalArgs {
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
         Self::from_arg_matches(matches).map(|new| *self = new)
+    }
+}
+
+/// The flag for a source, where the scheme alone turns TLS on.
+fn source_argument(system: TargetName, names: RivalNames, setting: &str) -> Arg {
+    let flag = names.flag;
+    let help = match setting {
+        "user" => format!("The user for {flag}://"),
+        "password" => format!("The password for {flag}://. Prefer the variable: other users of the machine see flags"),
+        "cacert" => format!("For {flag}s://, trust these authorities instead of those of this machine"),
+        "cert" => format!("The client certificate for {flag}s://"),
+        "key" => format!("The key of --{flag}-cert, unless it is in the same file"),
+        _ => format!("For {flag}s://, accept any certificate of the server"),
+    };
+    argument(system, names, setting).help(help).help_heading("Credentials of the source")
+}
+
+impl Args for SourceCredentials {
+    fn augment_args(command: Command) -> Command {
+        let of_system = |(system, names)| SETTINGS.map(|setting| source_argument(system, names, setting));
+        command.args(RIVALS.into_iter().flat_map(of_system))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for SourceCredentials {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        RivalArgs::from_arg_matches(matches).map(Self)
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0.update_from_arg_matches(matches)
     }
 }
 

@@ -44,6 +44,9 @@ const CALL_BYTES: usize = 1 << 10;
 const REFUSAL_PAUSE_MIN: Duration = Duration::from_millis(1);
 const REFUSAL_PAUSE_MAX: Duration = Duration::from_millis(100);
 
+/// How the error for an answer that exceeds the bound begins.
+pub(super) const TOO_LONG: &str = "the answer is longer than";
+
 const TOKEN: HeaderName = HeaderName::from_static("token");
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const GRPC_MESSAGE: HeaderName = HeaderName::from_static("grpc-message");
@@ -223,7 +226,7 @@ async fn answer_of(response: Response<RecvStream>) -> Result<Vec<u8>, Status> {
     while let Some(data) = stream.data().await {
         let data = data.map_err(|error| broken(&error))?;
         if answer.len() + data.len() > ANSWER_BYTES_MAX {
-            return Err(Status::out_of_range(format!("the answer is longer than {ANSWER_BYTES_MAX} bytes")));
+            return Err(Status::out_of_range(format!("{TOO_LONG} {ANSWER_BYTES_MAX} bytes")));
         }
         answer.extend_from_slice(&data);
         stream.flow_control().release_capacity(data.len()).map_err(|error| broken(&error))?;

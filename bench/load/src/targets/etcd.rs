@@ -4,6 +4,7 @@
 //! cost decoding.
 
 mod login;
+pub mod reader;
 
 use tonic::{Code, Status};
 
@@ -41,8 +42,13 @@ struct RangeRequest {
     range_end: Vec<u8>,
     #[prost(int64, tag = "3")]
     limit: i64,
+    /// 0 for the newest one.
+    #[prost(int64, tag = "4")]
+    revision: i64,
     #[prost(bool, tag = "7")]
     serializable: bool,
+    #[prost(bool, tag = "8")]
+    keys_only: bool,
 }
 
 impl RangeRequest {
@@ -170,7 +176,7 @@ impl Api for EtcdApi {
     }
 
     async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
-        let request = RangeRequest { key: start, range_end: KEYS_END.into(), limit: keys.into(), serializable: false };
+        let request = RangeRequest { range_end: KEYS_END.into(), limit: keys.into(), ..RangeRequest::of_key(start) };
         range(channel, request).await
     }
 

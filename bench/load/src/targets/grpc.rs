@@ -213,7 +213,7 @@ impl<A: Api> GrpcTarget<A> {
 }
 
 /// Says why the first calls to a system have failed.
-fn explained(status: &Status, access: &Access) -> String {
+pub(super) fn explained(status: &Status, access: &Access) -> String {
     let is_rival = access.names.is_some();
     match status.code() {
         Code::Unauthenticated if is_rival && access.login.is_some() => access.wrong_login(),

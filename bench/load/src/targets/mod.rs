@@ -16,6 +16,7 @@ mod http1;
 pub mod operation;
 mod pipelined;
 pub mod redis;
+pub mod redis_reader;
 pub mod resp;
 pub mod ringraft;
 pub mod ringraft_grpc;

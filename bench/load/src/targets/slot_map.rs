@@ -46,11 +46,11 @@ pub(super) enum Redirect {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ListedNode {
     /// `HOST:PORT`, as in a `MOVED`.
-    name: String,
+    pub(super) name: String,
     /// The same with the name that the node announces, which a cluster may prefer in its redirects.
     announced: Option<String>,
-    address: SocketAddr,
-    slots: Vec<RangeInclusive<u16>>,
+    pub(super) address: SocketAddr,
+    pub(super) slots: Vec<RangeInclusive<u16>>,
 }
 
 pub(super) struct SlotMap {
@@ -191,7 +191,7 @@ pub(super) fn fetch(
 
 /// Reads `ID HOST:PORT@BUS[,NAME] FLAGS MASTER PING PONG EPOCH LINK SLOTS...`. The node that was `asked` may not know
 /// its own address.
-fn listed_node(line: &str, asked: SocketAddr) -> Option<ListedNode> {
+pub(super) fn listed_node(line: &str, asked: SocketAddr) -> Option<ListedNode> {
     let mut words = line.split(' ');
     let mut names = words.nth(1)?.split(',');
     let name = names.next()?.split('@').next()?.to_owned();

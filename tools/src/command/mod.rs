@@ -31,7 +31,7 @@ use ringraft_client::tokio::ConnectError;
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
-use self::admin::{access, backup, config, dashboard, members, snapshot, status, tls, transfer, wait};
+use self::admin::{access, backup, config, dashboard, import, members, snapshot, status, tls, transfer, wait};
 use self::client::{batch, cas, delete, get, list, lock, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
 use self::help::{completions, man, overview, tips};
@@ -132,6 +132,7 @@ enum CliCommand {
     Snapshot(snapshot::Snapshot),
     Backup(Box<backup::Backup>),
     Restore(Box<restore::Restore>),
+    Import(Box<import::Import>),
     Format(Box<format::Format>),
     Repair(repair::Repair),
     #[command(subcommand)]
@@ -191,6 +192,7 @@ impl CliCommand {
         match self {
             Self::Put(_) | Self::Delete(_) | Self::Cas(_) | Self::PutBatch(_) | Self::DeleteBatch(_) => true,
             Self::Lock(_) | Self::Transfer(_) | Self::Snapshot(_) => true,
+            Self::Import(command) => command.makes_a_change(),
             Self::Tls(command) => command.makes_a_change(),
             Self::Access(command) => command.makes_a_change(),
             Self::Cluster(command) => command.makes_a_change(),
@@ -241,6 +243,7 @@ fn execute(command: CliCommand) -> ExitCode {
         CliCommand::Cluster(arguments) => cluster::run(arguments),
         CliCommand::Backup(arguments) => backup::run(&arguments),
         CliCommand::Restore(arguments) => return restore::run(&arguments),
+        CliCommand::Import(arguments) => import::run(&arguments),
         CliCommand::Format(arguments) => return format::run(&arguments),
         CliCommand::Repair(arguments) => repair::run(&arguments),
         CliCommand::Recover(arguments) => recover::run(&arguments),

@@ -20,8 +20,8 @@ const SECRETS: [&str; 2] = ["alice", "hunter2"];
 const SHORT_LOAD: &str = "--closed --clients 4 --connections 2 --keys 20 --warmup 0s --operations 200 --timeout 60s";
 
 /// A directory with certificates, and the servers that run in it. They are killed when this is dropped.
-struct Lab {
-    dir: TempDir,
+pub(crate) struct Lab {
+    pub(crate) dir: TempDir,
     servers: Vec<Child>,
 }
 
@@ -35,15 +35,15 @@ impl Drop for Lab {
 }
 
 /// The end of a command.
-struct Ended {
-    code: Option<i32>,
-    stdout: String,
-    stderr: String,
+pub(crate) struct Ended {
+    pub(crate) code: Option<i32>,
+    pub(crate) stdout: String,
+    pub(crate) stderr: String,
 }
 
 impl Lab {
     /// `ca` has signed `server` and `client`, and `other-ca` has signed `stranger`. Each is valid for `localhost`.
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let dir = temp_dir();
         let write = |name: String, pem: String| fs::write(dir.path().join(name), pem).expect("a file");
         let named = |name: &str| {
@@ -70,14 +70,14 @@ impl Lab {
     }
 
     /// A command of a shell's words, without the variables of the machine that runs the tests.
-    fn command(&self, line: &str) -> Command {
+    pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new("env");
         command.args(shlex::split(line).expect("quotes are closed")).current_dir(self.dir.path()).stdin(Stdio::null());
         command.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
         command
     }
 
-    fn start(&mut self, line: &str, port: u16) {
+    pub(crate) fn start(&mut self, line: &str, port: u16) {
         let server = self.command(line).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         self.servers.push(server.expect("env runs"));
         eventually(TIMEOUT, || TcpStream::connect(("127.0.0.1", port)).ok())
@@ -85,12 +85,12 @@ impl Lab {
     }
 
     /// The output of a tool of the rival.
-    fn tool(&self, line: &str) -> String {
+    pub(crate) fn tool(&self, line: &str) -> String {
         text(&self.command(line).output().expect("env runs"))
     }
 
     /// Runs a command, and checks that it shows no secret, neither in its output nor in the directory `out`.
-    fn run(&self, line: &str) -> Ended {
+    pub(crate) fn run(&self, line: &str) -> Ended {
         let output = self.command(line).output().expect("env runs");
         let (stdout, stderr) = (text(&output), String::from_utf8_lossy(&output.stderr).into_owned());
         assert_no_secret(&format!("{stdout}{stderr}"), line);
@@ -136,7 +136,7 @@ fn setting<'a>(report: &'a Value, name: &str) -> Option<&'a str> {
 }
 
 const REDIS: &str = "redis-server --bind 127.0.0.1 --save ''";
-const REDIS_TLS: &str = "--tls-cert-file server.crt --tls-key-file server.key --tls-ca-cert-file ca.crt";
+pub(crate) const REDIS_TLS: &str = "--tls-cert-file server.crt --tls-key-file server.key --tls-ca-cert-file ca.crt";
 
 #[test]
 fn neither_the_help_nor_a_usage_error_shows_a_credential() {

@@ -27,6 +27,7 @@ mod grpc;
 mod harness;
 mod hot_spots;
 mod http;
+mod import;
 mod input;
 mod insiders;
 mod instruments;

@@ -6,6 +6,7 @@ pub(super) mod change;
 pub(super) mod config;
 pub(super) mod dashboard;
 mod drain;
+pub(super) mod import;
 pub(super) mod members;
 mod relocate;
 pub(super) mod replicas;

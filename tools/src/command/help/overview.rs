@@ -11,7 +11,7 @@ use clap::Command;
 const GROUPS: [(&str, &str); 6] = [
     ("Keys", "put get delete cas list watch lock put-batch get-batch delete-batch shell"),
     ("Cluster", "cluster status dashboard wait node join format config tls access transfer snapshot"),
-    ("Backups and recovery", "backup restore repair recover wal"),
+    ("Backups and recovery", "backup restore import repair recover wal"),
     ("Measure", "bench profile doctor tune"),
     ("Test", "sim sim-matrix chaos"),
     ("Other", "completions version"),

@@ -1,0 +1,149 @@
+//! Imports from backups: a prefix comes back, and a bad file or a bad target changes nothing.
+
+use std::fs;
+
+use ringraft_client::tokio::token_key;
+use ringraft_client::wire::{Consistency, Operation};
+use ringraft_net::keys::LEASE_SUFFIX;
+
+use super::{Target, bytes};
+use crate::users::Secured;
+
+impl Target {
+    fn back_up(&self) {
+        let ended = self.lab.run(&self.line("backup --to all.backup"));
+        assert_eq!(ended.code, Some(0), "{}", ended.stderr);
+    }
+}
+
+#[test]
+fn a_deleted_prefix_comes_back_and_no_other_key_changes() {
+    let target = Target::start(&[]);
+    for line in ["SET a/1 one", "SET a/2 two", "HSET a/hash f v", "EXPIRE a/hash 9000", "SET b old"] {
+        target.ask(line);
+    }
+    target.client.put(b"a/\xff".to_vec(), b"\0\xfe".to_vec()).unwrap();
+    let end_ms = target.number("PEXPIRETIME a/hash");
+    target.back_up();
+    target.client.delete(b"a/\xff".to_vec()).unwrap();
+    for line in ["DEL a/1", "DEL a/hash", "SET a/2 newer", "SET a/3 three", "SET b newer"] {
+        target.ask(line);
+    }
+
+    target.assert_refused("all.backup --prefix a/", 1, "--keep-existing to write only the keys that are absent");
+    target.assert_counts("all.backup --prefix a/ --dry-run", 1, &[("written", 3), ("kept", 1)]);
+    target.assert_counts("all.backup --prefix a/ --dry-run --mirror", 0, &[("written", 4), ("deleted", 1)]);
+    assert_eq!((target.get("a/1"), target.ask("GET a/3")), (None, bytes("three")));
+
+    target.assert_counts("all.backup --prefix a/ --keep-existing", 0, &[("written", 3), ("kept", 1), ("deleted", 0)]);
+    assert_eq!(["GET a/1", "GET a/2", "HGET a/hash f"].map(|line| target.ask(line)), ["one", "newer", "v"].map(bytes));
+    assert_eq!(target.get(b"a/\xff".to_vec()), Some(b"\0\xfe".to_vec()));
+    assert_eq!(target.number("PEXPIRETIME a/hash"), end_ms);
+
+    let piped = format!("sh -c 'cat all.backup | {}'", target.line("import - --prefix a/ --mirror"));
+    assert_eq!(target.lab.run(&piped).stdout, "keys: 4 written, 1 deleted\n");
+    assert_eq!((target.ask("GET a/2"), target.get("a/3"), target.ask("GET b")), (bytes("two"), None, bytes("newer")));
+}
+
+#[test]
+fn a_damaged_backup_changes_nothing() {
+    let target = Target::start(&[]);
+
+    // These are more keys than one batch holds, so the first would be written before the damage is seen.
+    for part in 0..3 {
+        let put = |number| Operation::Put { key: format!("{{{part}}}{number}").into(), value: b"old".to_vec() };
+        target.client.request((0..1_000).map(put).collect(), Consistency::Linearizable).unwrap();
+    }
+    target.back_up();
+    target.ask("SET extra stays");
+    let before = crate::backup::listed(&target.cluster.address(1));
+
+    let whole = fs::read(target.lab.dir.path().join("all.backup")).unwrap();
+    let mut flipped = whole.clone();
+    *flipped.last_mut().unwrap() ^= 1;
+    for (content, reason) in
+        [(&whole[..whole.len() - 1], "it is cut off"), (&flipped[..], "damaged"), (b"", "not a ringraft backup")]
+    {
+        fs::write(target.lab.dir.path().join("bad.backup"), content).unwrap();
+        let said = target.import("bad.backup --mirror", 1).stderr;
+        assert!(said.contains(reason) && said.contains("bad.backup") && said.contains("nothing was changed"), "{said}");
+    }
+    assert_eq!(crate::backup::listed(&target.cluster.address(1)), before);
+}
+
+#[test]
+fn a_lock_comes_back_with_its_end_and_without_its_token() {
+    let target = Target::start(&[]);
+    let token = String::from_utf8(token_key(b"job").unwrap()).unwrap();
+    let lease = format!("{token}{}", LEASE_SUFFIX.escape_ascii());
+    let keys = ["job", &token, &lease, "{user}:token"];
+    for (key, options) in keys.into_iter().zip([" EX 9000", "", " EX 9000", ""]) {
+        target.ask(&format!("SET {key} me{options}"));
+    }
+    target.back_up();
+    for key in keys {
+        target.ask(&format!("DEL {key}"));
+    }
+
+    target.assert_counts("all.backup", 0, &[("written", 2), ("lock_keys", 2)]);
+    assert_eq!(keys.map(|key| target.get(key).is_some()), [true, false, false, true]);
+    assert!(target.number("TTL job") > 0);
+}
+
+#[test]
+fn a_cluster_with_lower_limits_gets_what_fits_and_the_rest_is_named() {
+    let source = Target::start(&[]);
+    for number in 0..40 {
+        source.client.put(format!("{{t}}{number}"), vec![7; 20_000]).unwrap();
+    }
+    source.client.put("fits", vec![7; 70_000]).unwrap();
+    source.client.put("large\x1b[2J", vec![7; 70_001]).unwrap();
+    source.client.put("k".repeat(101), "long name").unwrap();
+    source.back_up();
+    let Target { lab, cluster, .. } = source;
+    drop(cluster);
+
+    let limits = ["--key-bytes-max=100", "--value-bytes-max=70000", "--request-bytes-max=80000", "--operations-max=7"];
+    let target = Target { lab, ..Target::start(&limits) };
+    for flag in ["--dry-run", ""] {
+        let said = target.assert_counts(&format!("all.backup {flag}"), 1, &[("written", 41), ("left_out", 2)]).stderr;
+        assert!(
+            said.contains(r#""large\u{1b}[2J": its value has 70001 bytes, and the cluster allows 70000"#),
+            "{said}"
+        );
+        assert!(said.contains("its name has 101 bytes, and the cluster allows 1 to 100"), "{said}");
+    }
+    assert_eq!(target.get("fits"), Some(vec![7; 70_000]));
+}
+
+#[test]
+fn a_user_imports_only_what_it_may_write() {
+    let secured = Secured::start();
+    secured.certificate("shop");
+    let backup = secured.certificates.join("all.backup").display().to_string();
+    for arguments in [
+        "put shop/1 one",
+        "put prices/1 ten",
+        "access user admin --role admin",
+        "access role shop --read shop/ --write shop/ --read prices/",
+        "access user shop --role shop",
+        "access on",
+        &format!("backup --to {backup}"),
+        "delete shop/1",
+        "delete prices/1",
+    ] {
+        secured.allows("admin", arguments);
+    }
+
+    secured.denies("shop", &format!("import {backup}"), "may not");
+    secured.denies("shop", &format!("import {backup} --prefix prices/"), "may not");
+    assert_eq!(secured.allows("shop", &format!("import {backup} --prefix shop/ --mirror")), "keys: 1 written\n");
+    assert_eq!(secured.allows("shop", "get shop/1"), "one");
+}
+
+#[test]
+fn a_cluster_is_not_its_own_source() {
+    let target = Target::start(&[]);
+    let source = format!("redis://{} --mirror", target.cluster.address(1));
+    target.assert_refused(&source, 2, "the source is the cluster that would be written to");
+}

@@ -181,9 +181,9 @@ def run_page(page, directory):
         if language == "sh" and "--tls" not in text:
             run(directory, "bash", "-euo", "pipefail", "-c", text)
         elif language == "python" and "ssl=True" not in text:
-            # The fragments of a page share its client. The cluster stands in for the one whose data is moved.
+            # The fragments of a page share its client.
             client = f'from redis.cluster import RedisCluster\nclient = RedisCluster("127.0.0.1", {port})\n'
-            run_python(directory, client + text.replace('"old-redis", 6379', f'"127.0.0.1", {port}'))
+            run_python(directory, client + text)
     run_session(directory, "".join(text for language, text in examples if language == "console"))
     assert examples, f"{page} has no examples"
     print(f"{page}: {len(examples)} examples")

@@ -221,8 +221,12 @@ fn tokens(user: &User) -> impl Iterator<Item = String> + '_ {
 fn allowed(role: &AccessRole) -> Arc<Allowed> {
     let keys =
         role.keys.iter().map(|(prefix, permissions)| (prefix.as_bytes().into(), permissions.iter().copied().collect()));
-    let all = role.cluster.contains(&ClusterRight::Backup).then(|| (Box::default(), vec![KeyRight::Read]));
-    Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: role.cluster.iter().copied().collect() })
+
+    // A backup has every key, and takes the replication factor and the use of TLS from the status.
+    let makes_backups = role.cluster.contains(&ClusterRight::Backup);
+    let all = makes_backups.then(|| (Box::default(), vec![KeyRight::Read]));
+    let cluster = role.cluster.iter().copied().chain(makes_backups.then_some(ClusterRight::Status));
+    Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: cluster.collect() })
 }
 
 /// The permissions of each role, including [`ADMIN`].

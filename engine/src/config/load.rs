@@ -88,6 +88,7 @@ impl NodeArgs {
         foreign::warn_without_grpc(&mut resolved);
         stored::complete_shards(&mut resolved)?;
         stored::complete_groups(&mut resolved)?;
+        stored::complete_replication_factor(&mut resolved)?;
         if resolved.config.spin_before_park_us > 0 && resolved.config.cpus.0.is_empty() {
             resolved.warn(String::from(
                 "spin_before_park_us has no effect, because only a shard that is pinned to a core spins: set cpus too",

@@ -87,7 +87,7 @@ settings! {
         /// 6 for each shard, and an existing node keeps its number.
         groups: u32 = 6, 1..=16_384, "groups", "RINGRAFT_GROUPS", shared;
         /// Number of replicas of each group, if the cluster has that many nodes. Group 0, which stores the cluster's
-        /// topology, has up to five.
+        /// topology, has up to five. If you leave it out, an existing node keeps its number.
         replication_factor: u32 = 3, 1..=9, "replicas", "RINGRAFT_REPLICATION_FACTOR", shared;
         /// Number of shards of every node, one CPU core each. `ringraft node shards` changes it for an existing
         /// cluster; from then on, the node uses the number in its data directory.

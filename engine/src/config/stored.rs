@@ -1,4 +1,4 @@
-//! The numbers of groups and shards that a data directory decides.
+//! The numbers of groups, replicas and shards that a data directory decides.
 //!
 //! Invariants: an existing node keeps its number of groups, even if the default has changed since. A node whose cluster
 //! changes or has changed its number of shards starts with the number of its logs, whatever its configuration says.
@@ -68,6 +68,20 @@ pub(super) fn complete_groups(resolved: &mut Resolved) -> Result<(), NodeConfigE
     let per_shard = if resolved.has_foreign_peers() { 1 } else { resolved.config.groups };
     resolved.config.groups = per_shard * u32::from(resolved.config.shards);
     Ok(())
+}
+
+/// Fills in `replication_factor`. A restore takes it from the backup, so the node's configuration need not have it.
+pub(super) fn complete_replication_factor(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
+    const KEY: &str = "replication_factor";
+    if resolved.is_set(KEY) || !resolved.is_set("data_dir") {
+        return Ok(());
+    }
+    match stored(&resolved.config.data_dir.join(IDENTITY), KEY) {
+        Ok(Some(factor)) if factor != resolved.config.replication_factor => {
+            resolved.set(KEY, &factor.to_string(), IDENTITY)
+        }
+        _ => Ok(()), // a damaged file is reported when the node starts
+    }
 }
 
 /// A number among the shared settings of a node.

@@ -36,6 +36,8 @@ pub const LOCK: &str = "LOCK";
 pub const RUNNING: &str = "RUNNING";
 /// An operator has drained the node, so it leads no group.
 pub const DRAINED: &str = "DRAINED";
+/// The node required TLS at its last start, so a backup that is recovered from it has secured data.
+pub const SECURED: &str = "SECURED";
 /// A backup is being restored, so the directory holds no usable node yet.
 pub const RESTORING: &str = "RESTORING";
 /// The data was exported for another cluster, so the node never starts again.

@@ -6,8 +6,12 @@
 //!
 //! Invariant: a start that is not open ends the exception.
 
-use super::{FORMAT, IdentityError, IdentityFile, NodeIdentity, read, write};
+use ringraft_net::tls::Mode;
+
+use super::{FORMAT, IdentityError, IdentityFile, NodeIdentity, io_error, read, write};
 use crate::config::{Switch, ValidNodeConfig};
+use crate::data_dir::disk;
+use crate::data_dir::layout::SECURED;
 
 /// The first format of the directory that says whether the node is open.
 const FORMAT_WITH_OPEN: u32 = 3;
@@ -44,6 +48,7 @@ pub(super) fn record(config: &ValidNodeConfig) -> Result<(), IdentityError> {
 
     // A start that finishes a change of shards has not been checked yet, and must not grant itself the exception.
     check(config, Some(&stored))?;
+    record_tls(config)?;
 
     let open = config.open_address().is_some();
     if stored.open == open {
@@ -52,4 +57,14 @@ pub(super) fn record(config: &ValidNodeConfig) -> Result<(), IdentityError> {
 
     // An older release would take the unknown field for damage, unless the format tells it otherwise.
     write(&config.data_dir, &IdentityFile { open, format: FORMAT, ..stored }.signed())
+}
+
+/// Notes whether this start requires TLS. `ringraft recover` has only the directory to learn that from.
+fn record_tls(config: &ValidNodeConfig) -> Result<(), IdentityError> {
+    let marker = config.data_dir.join(SECURED);
+    match (config.tls == Mode::Require, marker.exists()) {
+        (true, false) => disk::write(&marker, &[]).map_err(io_error("write", &marker)),
+        (false, true) => disk::remove(&marker).map_err(io_error("remove", &marker)),
+        _ => Ok(()),
+    }
 }

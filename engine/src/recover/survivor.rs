@@ -17,6 +17,7 @@ use ringraft_wal::{LOST, Recovered, RecoveredGroup, SnapshotName, record};
 use super::{DirectoryReport, MemberReport, RecoverError, RecoveryPlan, ReplicaReport, io_error};
 use crate::config::NodeConfig;
 use crate::data_dir::disk::OnDisk;
+use crate::data_dir::layout::SECURED;
 use crate::data_dir::{Carry, Layout};
 use crate::group::membership::encode::{self, membership_of};
 use crate::identity::{NodeIdentity, give_away, is_of_one_node};
@@ -41,6 +42,8 @@ pub struct Survivor {
     states: BTreeMap<u32, StateMachine>,
     /// When its logs were last written, in seconds since 1970.
     written_s: Option<u64>,
+    /// The factor of the newest topology that the node knew.
+    replication_factor: u32,
     _identity: NodeIdentity,
 }
 
@@ -96,7 +99,16 @@ impl Survivor {
             }
         }
         report.replicas.sort_by_key(|replica| replica.group);
-        Ok(Self { report, directory: data_directory.to_owned(), config, states, written_s, _identity: identity })
+        let replication_factor = known.replication_factor();
+        Ok(Self {
+            report,
+            directory: data_directory.to_owned(),
+            config,
+            states,
+            written_s,
+            replication_factor,
+            _identity: identity,
+        })
     }
 
     /// Writes a backup with the groups that the plan assigns to this node, and all other groups empty. No node can
@@ -124,7 +136,10 @@ impl Survivor {
         // Date the backup no later than the last write to the logs. A restore chooses its versions by the backup's age,
         // which a repeated export must not reset.
         let begun_s = begun_s.min(self.written_s.unwrap_or(begun_s));
-        write(&BackupHead { cluster_id, groups, begun_s, release, part }.encode())?;
+        let replication_factor = Some(self.replication_factor);
+        // Releases up to 0.1.4 leave no such file, so its absence proves nothing.
+        let tls_required = self.directory.join(SECURED).exists().then_some(true);
+        write(&BackupHead { cluster_id, groups, begun_s, release, replication_factor, tls_required, part }.encode())?;
         for (group, source) in (0..).zip(&plan.groups) {
             let id = GroupId(group);
             let empty = || StateMachine::new(id, self.config.limits());

@@ -74,6 +74,13 @@ pub struct BackupHead {
     pub begun_s: u64,
     /// The release that made it.
     pub release: String,
+    /// The replication factor of the cluster at that time. Absent up to release 0.1.4, or if no node has told it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replication_factor: Option<u32>,
+    /// Whether the cluster required TLS. It protects against a restore that opens secured data to everybody. Absent up
+    /// to release 0.1.4, or if it is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls_required: Option<bool>,
     /// Present if this is a partial backup from a recovery.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part: Option<BackupPart>,
@@ -335,8 +342,15 @@ mod tests {
     use crate::state_machine::StateMachine;
 
     fn backup(groups: u32) -> Vec<u8> {
-        let head =
-            BackupHead { cluster_id: "07".repeat(16), groups, begun_s: 9, release: String::from("0.1.0"), part: None };
+        let head = BackupHead {
+            cluster_id: "07".repeat(16),
+            groups,
+            begun_s: 9,
+            release: String::from("0.1.0"),
+            replication_factor: None,
+            tls_required: None,
+            part: None,
+        };
         let mut bytes = head.encode();
         let mut reader = BackupReader::default();
         for group in (0..groups).map(GroupId) {

@@ -126,9 +126,11 @@
 
         - name: Create the node from them
           ansible.builtin.command:
-            argv: "{{ ringraft_as_service + ['ringraft', 'restore', '--config', ringraft_config] + floor + copies }}"
+            argv: "{{ ringraft_as_service + ['ringraft', 'restore', '--config', ringraft_config] + floor + opening + copies }}"
           vars:
             floor: "{{ ['--versions-above=' ~ ringraft_versions_above] if ringraft_versions_above is defined else [] }}"
+            # Only `cluster prepare --open` writes an inventory that is not secured.
+            opening: "{{ [] if ringraft_secured else ['--open'] }}"
           changed_when: true
 
         - name: Remove the copies

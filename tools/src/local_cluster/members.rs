@@ -72,17 +72,17 @@ impl LocalCluster {
     /// # Errors
     /// When the restore fails. The new cluster's files are then removed.
     pub fn restore(&mut self, backups: &[PathBuf]) -> Result<()> {
-        self.restore_above(backups, None)
+        self.restore_with(backups, &[])
     }
 
-    /// Like [`Self::restore`], and passes `version` as `--versions-above`.
-    pub fn restore_above(&mut self, backups: &[PathBuf], version: Option<u64>) -> Result<()> {
+    /// Like [`Self::restore`], with further flags for `ringraft restore`.
+    pub fn restore_with(&mut self, backups: &[PathBuf], flags: &[String]) -> Result<()> {
         let was_there = self.node_directory(1).exists();
         let arguments = self.arguments(1).into_iter().skip(1).filter(|argument| argument != "--stop-on-stdin-end");
         let backups = backups.iter().map(std::path::absolute).collect::<Result<Vec<_>, _>>()?;
         let mut restore = self.command();
         restore.arg("restore").args(backups).args(arguments).stdout(Stdio::null());
-        restore.args(version.map(|version| format!("--versions-above={version}")));
+        restore.args(flags);
         let status = restore.status().context("cannot start ringraft restore")?;
         if status.success() {
             return Ok(());

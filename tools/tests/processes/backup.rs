@@ -169,6 +169,7 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
     let bytes = fs::read(&whole).expect("it is there");
     let reported = does(&["backup", "verify", &whole]);
     assert!(reported.contains(&format!(" {} bytes", bytes.len())), "{reported}");
+    assert!(reported.contains("replication factor 3, TLS required"), "the permission `backup` is enough: {reported}");
     fs::write(path("short"), &bytes[..bytes.len() - 4_096]).expect("it can be written");
     let mut changed = bytes.clone();
     changed[4_096 + 100] ^= 1;
@@ -192,7 +193,9 @@ fn what_is_wrong_with_a_backup_leaves_no_node_and_who_may_not_gets_none() {
     let two = "--peers=1=127.0.0.1:7100,2=127.0.0.1:7101";
     let (code, said) = fails(&[&["restore", &whole], &node[..], &[two]].concat());
     assert!(code == 64 && said.contains("must name this node only"), "{code} {said}");
-    let open = ringraft(&[&["restore", &whole], &node[..], &[alone]].concat());
+    let (code, said) = fails(&[&["restore", &whole], &node[..], &[alone]].concat());
+    assert!(code == 64 && said.contains("is of a secured cluster") && !Path::new(&data).exists(), "{code} {said}");
+    let open = ringraft(&[&["restore", &whole, "--open"], &node[..], &[alone]].concat());
     assert!(open.status.success() && text(&open).starts_with("1 keys"), "{open:?}");
     assert!(String::from_utf8_lossy(&open.stderr).contains("NOT PROTECTED"), "{open:?}");
     let (code, said) = fails(&[&["restore", &whole], &node[..], &[alone]].concat());

@@ -62,6 +62,7 @@ mod released_data;
 mod repair;
 mod replicas;
 mod resharding;
+mod restore_keeps;
 mod scripts;
 mod second_day;
 mod secured;

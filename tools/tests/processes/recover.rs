@@ -180,7 +180,7 @@ fn a_stopped_cluster_gives_every_write_and_its_changed_replication_factor_counts
     eventually(START_TIMEOUT, is_silent).expect("nothing listens");
 
     let said = does(&of_all);
-    assert!(said.contains("3 groups, all complete") && said.contains("`-- --replication-factor 5`"), "{said}");
+    assert!(said.contains("3 groups, all complete"), "{said}");
     assert!(said.contains(&format!("--plan '{plan}' ")), "{said}");
 
     let new = old.path("new");
@@ -195,6 +195,7 @@ fn a_stopped_cluster_gives_every_write_and_its_changed_replication_factor_counts
 
     let (code, said) = fails(&["cluster", "prepare", "--dir", &old.path("next"), "--open", "a=1", &start[6]]);
     assert!(code == 0 && said.contains("the backup of node 2 is missing"), "{said}");
+    assert!(fs::read_to_string(old.path("next/node-1/node.toml")).expect("a file").contains("replication_factor = 5"));
 
     let _stopped = Stopped(&new);
     does(&start.iter().map(String::as_str).chain(["--"]).chain(SMALL_LOG).collect::<Vec<_>>());

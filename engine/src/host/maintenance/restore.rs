@@ -9,10 +9,12 @@
 //!   client still holds does not match a different value.
 //! - Of the cluster's internal keys, only the replies for idempotency keys and the users and roles are restored. If
 //!   their permissions are enforced, those are restored only with `tls = require`, without which no node can tell who a user is. Sessions are not restored.
+//! - Secured data (`origin.rs`) goes only to a node with `tls = require`, unless the operator has said to open it.
 //! - Memory use does not grow with the backup, except by a hash of each idempotency key if the groups differ.
 //! - No node starts from an interrupted restore.
 
 pub(crate) mod first_index;
+mod origin;
 mod placing;
 
 use std::fs::{self, File};
@@ -20,11 +22,13 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use ringraft_net::slots;
+use ringraft_net::tls::Mode;
 use ringraft_net::wire::items::version_at;
 use ringraft_raft::{EntryId, GroupId, NodeId};
 use ringraft_wal::{Carried, SnapshotMark, SnapshotName};
 
 pub use self::first_index::SinceBackup;
+pub use self::origin::{Origin, head_of};
 use self::placing::Placing;
 use super::new_log::{NewLog, on_executor};
 use crate::config::ValidNodeConfig;
@@ -43,6 +47,15 @@ const READ_BYTES: usize = 1 << 20;
 /// Total memory for the unfinished chunks of all new groups.
 const CHUNKS_BYTES_MAX: u32 = 64 << 20;
 
+/// What becomes of secured data if the new node does not require TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WithoutTls {
+    /// It is not restored.
+    Refuse,
+    /// Whoever can connect gets it.
+    Open,
+}
+
 /// What was restored.
 #[derive(Clone, Debug)]
 pub struct Restored {
@@ -50,6 +63,8 @@ pub struct Restored {
     pub backup: BackupHead,
     /// Live keys.
     pub keys: u64,
+    /// The data was secured, and no longer is.
+    pub is_opened: bool,
 }
 
 /// What became of the users and roles of a backup.
@@ -94,6 +109,15 @@ pub enum RestoreError {
     /// The cluster id is unchanged, so clients and nodes could mistake the new cluster for the old one.
     #[error("the backup comes from a cluster with the same id ({0}): give the new cluster a different cluster_id")]
     SameCluster(String),
+    /// The new node would serve secured data to everybody.
+    #[error(
+        "the backup is of a secured cluster, and with tls = {tls} whoever can connect could read and change its data: \
+         set tls = require and give the node a certificate, or say --open"
+    )]
+    Secured {
+        /// The node's setting.
+        tls: &'static str,
+    },
     /// The backups come from different clusters.
     #[error("{path} is a backup of a different cluster than the first backup", path = path.display())]
     Stranger {
@@ -174,7 +198,7 @@ impl RestoreError {
     pub fn exit_code(&self) -> i32 {
         match self {
             Self::Peers | Self::NotEmpty { .. } | Self::TooLong { .. } => exit::USAGE,
-            Self::SameCluster(_) | Self::NoFile { .. } => exit::USAGE,
+            Self::SameCluster(_) | Self::NoFile { .. } | Self::Secured { .. } => exit::USAGE,
             Self::Stranger { .. } | Self::Twice { .. } | Self::Incomplete { .. } => exit::USAGE,
             Self::OtherPlan { .. } | Self::PartMissing { .. } => exit::USAGE,
             Self::Backup { .. } => exit::DATA_CORRUPT,
@@ -199,6 +223,7 @@ pub fn restore_above(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
     since: SinceBackup,
+    without_tls: WithoutTls,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     if config.peers.0.len() != 1 {
@@ -211,7 +236,7 @@ pub fn restore_above(
     // Without the lock, a second restore would delete the files that a running one is writing.
     let lock = File::open(data_dir).map_err(io_error(data_dir))?;
     lock.try_lock().map_err(|_| RestoreError::Busy { path: data_dir.to_owned() })?;
-    let restored = copy_alone(config, dirs, backups, since, &mut progress);
+    let restored = copy_alone(config, dirs, backups, since, without_tls, &mut progress);
     if restored.is_err() {
         for (dir, _) in dirs.into_iter().zip(made).filter(|(_, was_made)| *was_made) {
             let _ = fs::remove_dir(dir); // unless somebody else's files are in it
@@ -220,21 +245,13 @@ pub fn restore_above(
     restored
 }
 
-/// The number of groups in a backup. `None` if its header cannot be read; [`restore_above`] then reports why.
-#[must_use]
-pub fn groups_of(backup: &Path) -> Option<u32> {
-    let (mut begin, mut reader) = (Vec::new(), BackupReader::default());
-    File::open(backup).ok()?.take(READ_BYTES as u64).read_to_end(&mut begin).ok()?;
-    reader.push(&begin, |_, _| {}).ok()?;
-    Some(reader.head()?.groups)
-}
-
 /// Restores while the lock is held. `dirs` are the log directory and the data directory.
 fn copy_alone(
     config: &ValidNodeConfig,
     dirs: [&Path; 2],
     backups: &[PathBuf],
     since: SinceBackup,
+    without_tls: WithoutTls,
     progress: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     let [wal_dir, data_dir] = dirs;
@@ -253,7 +270,9 @@ fn copy_alone(
     for step in steps(Task::Restore) {
         match step {
             Step::CopyBackup => {
-                restored = Some(copy(config, backups, since, progress).or_else(|error| undo(true).and(Err(error)))?);
+                restored = Some(
+                    copy(config, backups, since, without_tls, progress).or_else(|error| undo(true).and(Err(error)))?,
+                );
             }
             step => perform(&step)?,
         }
@@ -266,6 +285,7 @@ fn copy(
     config: &ValidNodeConfig,
     backups: &[PathBuf],
     since: SinceBackup,
+    without_tls: WithoutTls,
     progress: &mut impl FnMut(u64, u64),
 ) -> Result<(Restored, RestoredUsers, u64), RestoreError> {
     for path in backups {
@@ -278,6 +298,11 @@ fn copy(
     if head.cluster_id == own {
         return Err(RestoreError::SameCluster(own));
     }
+    let is_opened = config.tls != Mode::Require && plan.was_secured;
+    if is_opened && without_tls == WithoutTls::Refuse {
+        return Err(RestoreError::Secured { tls: config.tls.name() });
+    }
+
     let identity = NodeIdentity::restore(config)?;
     let marks = plan.copy(config, backups, progress)?;
     for shard in 0..config.shards {
@@ -290,7 +315,7 @@ fn copy(
     }
     finish_creation(&config.data_dir)?;
     drop(identity);
-    Ok((Restored { backup: head, keys: plan.keys }, plan.users, version_at(plan.last.index, 0)))
+    Ok((Restored { backup: head, keys: plan.keys, is_opened }, plan.users, version_at(plan.last.index, 0)))
 }
 
 /// The entries of a directory, except `lost+found`.
@@ -306,7 +331,7 @@ fn contents(dir: &Path) -> Result<Vec<PathBuf>, RestoreError> {
 }
 
 /// Reads the backups; `each` gets the keys that are restored, with their groups in the backup. Returns the
-/// head with the earliest time, and the highest term and index.
+/// head with the earliest time, which requires TLS if any head does, and the highest term and index.
 pub(super) fn read(
     backups: &[PathBuf],
     offsets: &mut LogOffsets,
@@ -318,6 +343,7 @@ pub(super) fn read(
         let (head, groups) = read_one(path, offsets, progress, &mut each)?;
         let first: &mut BackupHead = first.get_or_insert(head.clone());
         first.begun_s = first.begun_s.min(head.begun_s);
+        first.tls_required = first.tls_required.max(head.tls_required);
         if (&head.cluster_id, head.groups) != (&first.cluster_id, first.groups) {
             return Err(RestoreError::Stranger { path: path.clone() });
         }
@@ -381,7 +407,7 @@ fn read_one(
 
 /// Begins a pass over the backups. If the first has no head, the pass itself fails with the reason.
 fn placing<'a>(config: &'a ValidNodeConfig, backups: &[PathBuf]) -> Placing<'a> {
-    Placing::new(config, backups.first().and_then(|first| groups_of(first)).unwrap_or(config.groups))
+    Placing::new(config, backups.first().and_then(|first| head_of(first)).map_or(config.groups, |head| head.groups))
 }
 
 /// Checks a key against the limits of the new cluster. The name of an internal key is not a client's, so it has none.
@@ -401,6 +427,7 @@ struct RestorePlan {
     /// The number of keys that users have written.
     keys: u64,
     users: RestoredUsers,
+    was_secured: bool,
     /// The highest term and index of the backups.
     highest: EntryId,
     /// The last entry of every new snapshot. All logs start after it.
@@ -418,11 +445,13 @@ impl RestorePlan {
     ) -> Result<(Self, BackupHead), RestoreError> {
         let mut groups = vec![KeysDigest::default(); config.groups as usize];
         let (mut keys, mut users) = (0, RestoredUsers::Absent);
+        let mut old_users = None;
         let is_first = offsets.is_empty();
         let mut placing = placing(config, backups);
         let (head, highest) = read(backups, &mut offsets, progress, |old_group, key| {
             if key.key == ACCESS_KEY {
                 users = RestoredUsers::Dropped;
+                old_users = Some(key.value.to_vec());
             } else if !key.key.starts_with(RESERVED) {
                 keys += 1;
             }
@@ -441,7 +470,8 @@ impl RestorePlan {
             return Self::read(config, backups, since, offsets, progress);
         }
         let last = EntryId { index: since.first_index(highest.index, head.begun_s), ..highest };
-        Ok((Self { groups, keys, users, highest, last, offsets }, head))
+        let was_secured = origin::was_secured(head.tls_required, old_users.as_deref());
+        Ok((Self { groups, keys, users, was_secured, highest, last, offsets }, head))
     }
 
     /// Writes the snapshot of each group. Returns the marks to append to the logs.

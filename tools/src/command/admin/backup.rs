@@ -8,6 +8,7 @@
 //! `ringraft_engine::backup` decides what the nodes are asked, and `copies.rs` asks them over `links.rs`.
 
 mod copies;
+mod head;
 mod links;
 mod output;
 mod progress;
@@ -98,8 +99,14 @@ pub(crate) fn print_summary(head: &BackupHead, groups: &[BackupGroup], as_json: 
         let is_whole = groups.iter().all(BackupGroup::is_there);
         let there = groups.iter().filter(|group| group.is_there()).count();
         let part = if is_whole { String::new() } else { format!("{there} of ") };
+        let factor = head.replication_factor.map(|factor| format!(", replication factor {factor}")).unwrap_or_default();
+        let tls = match head.tls_required {
+            Some(true) => ", TLS required",
+            Some(false) => ", TLS not required",
+            None => "",
+        };
         println!(
-            "{keys} keys in {part}{} groups, {bytes} bytes, begun at {begun}, cluster {}",
+            "{keys} keys in {part}{} groups, {bytes} bytes, begun at {begun}{factor}{tls}, cluster {}",
             groups.len(),
             head.cluster_id
         );
@@ -122,7 +129,8 @@ pub(crate) fn print_summary(head: &BackupHead, groups: &[BackupGroup], as_json: 
     let (cluster, release) = (&head.cluster_id, &head.release);
     println!(
         "{}",
-        json!({ "cluster_id": cluster, "release": release, "begun": begun, "keys": keys, "bytes": bytes, "groups": groups, "part": head.part })
+        json!({ "cluster_id": cluster, "release": release, "begun": begun, "keys": keys, "bytes": bytes, "groups": groups,
+            "replication_factor": head.replication_factor, "tls_required": head.tls_required, "part": head.part })
     );
 }
 
@@ -134,9 +142,8 @@ fn write(target: &ClusterArgs, to: &Path) -> Result<CommandOutcome> {
 
     let topology = with_client(target, async |client| {
         let topology = admin::welcome(&target.endpoints()?)?;
-        let cluster_id = ClusterId(client.info().await?.cluster).to_string();
-        let release = env!("CARGO_PKG_VERSION").to_owned();
-        out.write(&BackupHead { cluster_id, groups: topology.groups, begun_s, release, part: None }.encode())?;
+        let cluster = ClusterId(client.info().await?.cluster);
+        out.write(&head::describe(cluster, &topology, &target.endpoints()?, begun_s).encode())?;
         Ok(topology)
     })?;
 

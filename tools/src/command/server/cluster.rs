@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_engine::host::restore;
+use ringraft_engine::host::restore::Origin;
 use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 use ringraft_tools::admin::TopologyPoller;
@@ -135,9 +135,13 @@ pub(crate) struct Start {
     #[arg(long)]
     secure: bool,
     /// Create the cluster with everything in a backup, from `ringraft backup`. Repeat the flag for each backup that `ringraft
-    /// recover backup` has made.
+    /// recover backup` has made. The cluster has the old one's replication factor, and is secured if that was.
     #[arg(long, value_name = "FILE")]
     restore: Vec<PathBuf>,
+    /// With --restore: do not secure the cluster, although the old one was secured. Every user of this machine can
+    /// then read and change all data.
+    #[arg(long, requires = "restore", conflicts_with = "secure")]
+    open: bool,
     /// With --restore: new versions and fencing tokens begin far above this one, as with `ringraft restore`.
     #[arg(long, value_name = "VERSION", requires = "restore")]
     versions_above: Option<u64>,
@@ -260,10 +264,32 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// How long a start waits for replicas that are still catching up, before it says how many nodes may fail.
 const CATCH_UP_WAIT_MAX: Duration = Duration::from_secs(3);
 
-/// The number of groups of a new cluster.
-fn groups(arguments: &Start) -> u32 {
-    let restored = arguments.restore.first().and_then(|backup| restore::groups_of(backup));
-    arguments.groups.unwrap_or(restored.unwrap_or(1).max(arguments.shards.unwrap_or(1).into()))
+/// The shape of a new cluster. Where the flags are silent, a restored one is like the cluster of its backup.
+fn new_shape(arguments: &Start, http: Http) -> Result<Shape> {
+    let nodes = arguments.nodes.unwrap_or(3);
+    check_addresses(nodes, &arguments.node_arguments)?;
+
+    let origin = Origin::of(&arguments.restore);
+    let shards = arguments.shards.unwrap_or(1);
+    let groups = arguments.groups.unwrap_or(origin.map_or(1, |origin| origin.groups).max(shards.into()));
+
+    let stays_secured = origin.is_some_and(|origin| origin.was_secured) && !arguments.open;
+    if stays_secured && !arguments.secure {
+        eprintln!(
+            "ringraft: the backup is of a secured cluster, so this one is secured too: commands need --dir, or --credentials {}",
+            arguments.dir.join("tls/admin.json").display()
+        );
+    }
+    let secure = arguments.secure || stays_secured;
+
+    let node_arguments = stored_arguments(&arguments.node_arguments, secure);
+    Ok(Shape { nodes, groups, shards, base_port: arguments.port, http, hosts: Vec::new(), node_arguments, secure })
+}
+
+/// The flags that `ringraft restore` gets beside the settings of the first node.
+fn restore_flags(arguments: &Start) -> Vec<String> {
+    let versions = arguments.versions_above.map(|version| format!("--versions-above={version}"));
+    versions.into_iter().chain(arguments.open.then(|| String::from("--open"))).collect()
 }
 
 /// Opens the cluster in the directory, or creates it. With a backup, its first node has the data afterwards.
@@ -281,28 +307,17 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
         } else if cluster.is_restored() {
             cluster.forget_unfinished()?;
         } else {
-            cluster.restore_above(&arguments.restore, arguments.versions_above)?;
+            cluster.restore_with(&arguments.restore, &restore_flags(arguments))?;
         }
         cluster
     } else {
-        let nodes = arguments.nodes.unwrap_or(3);
-        check_addresses(nodes, &arguments.node_arguments)?;
-        let shape = Shape {
-            nodes,
-            groups: groups(arguments),
-            shards: arguments.shards.unwrap_or(1),
-            base_port: arguments.port,
-            http,
-            hosts: Vec::new(),
-            node_arguments: stored_arguments(&arguments.node_arguments, arguments.secure),
-            secure: arguments.secure,
-        };
+        let shape = new_shape(arguments, http)?;
         if arguments.restore.is_empty() {
             LocalCluster::create(&arguments.dir, &own_binary()?, Lifetime::Detached, &shape)?
         } else {
             let mut cluster =
                 LocalCluster::create_for_restore(&arguments.dir, &own_binary()?, Lifetime::Detached, &shape)?;
-            cluster.restore_above(&arguments.restore, arguments.versions_above)?;
+            cluster.restore_with(&arguments.restore, &restore_flags(arguments))?;
             cluster
         }
     })

@@ -121,7 +121,8 @@ pub(crate) struct Prepare {
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(REPLICATION_FACTOR_MAX)))]
     replicas: Option<u32>,
     /// The new cluster begins with this backup: the first machine restores it, and the others join. Repeat the flag for
-    /// the backups of `ringraft recover backup`. It keeps the backup's number of groups, unless that is below its shards.
+    /// the backups of `ringraft recover backup`. It keeps the backup's number of groups, unless that is below its shards,
+    /// and the backup's replication factor.
     #[arg(long, value_name = "BACKUP")]
     restore: Vec<PathBuf>,
     /// Directory of the CA of the backup's cluster. Its clients then keep their certificates and tokens, and its nodes
@@ -171,12 +172,12 @@ fn found(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
         );
     }
     let old = arguments.authority.as_deref().map(restoring::old_authority).transpose()?;
-    let old_groups = restoring::check_backups(&arguments.restore, old.as_ref())?;
-    let plan = Plan::new(arguments, &hosts, old_groups).map_err(Usage::of)?;
+    let origin = restoring::check_backups(&arguments.restore, old.as_ref())?;
+    let plan = Plan::new(arguments, &hosts, origin).map_err(Usage::of)?;
     let nodes = plan.nodes(hosts, 1).map_err(Usage::of)?;
     warn(arguments, &[], &nodes);
 
-    let preface = old_groups.map(|old_groups| restoring::preface(arguments, old_groups, &nodes)).unwrap_or_default();
+    let preface = origin.map(|origin| restoring::preface(arguments, origin, &nodes)).unwrap_or_default();
     let steps = preface + &steps(dir, &plan, &[], &nodes, None);
     let write = || {
         let signer = write_common(dir, &plan, old.as_ref(), &nodes)?;

@@ -12,9 +12,7 @@ use std::{fs, io};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Subcommand};
-use ringraft_engine::config::NodeConfig;
 use ringraft_engine::recover::{DirectoryReport, RecoveryPlan, Survivor, plan_all_stopped};
-use ringraft_engine::topology::CONTROL_GROUP;
 use ringraft_net::excerpt::shell_word;
 use ringraft_net::text;
 
@@ -180,7 +178,7 @@ fn plan(arguments: &MakePlan) -> Result<CommandOutcome> {
         println!("{}", plan.encode());
     } else {
         print_groups(&plan, &reports);
-        print_next_steps(&plan, &reports, &arguments.to);
+        print_next_steps(&plan, &arguments.to);
     }
     Ok(SUCCESS)
 }
@@ -248,7 +246,7 @@ fn print_groups(plan: &RecoveryPlan, reports: &[DirectoryReport]) {
     }
 }
 
-fn print_next_steps(plan: &RecoveryPlan, reports: &[DirectoryReport], file: &Path) {
+fn print_next_steps(plan: &RecoveryPlan, file: &Path) {
     // The data directory stays a placeholder. A report may be of a copy, and the command ends the node that it is given.
     println!("Next, copy the plan to the machine of each of these nodes, and run there (DATA is its data directory):");
     let file = shell_word(&file.to_string_lossy());
@@ -257,34 +255,9 @@ fn print_next_steps(plan: &RecoveryPlan, reports: &[DirectoryReport], file: &Pat
     }
     println!("Add --wal-dir where `ringraft recover inspect` needed it.");
 
-    // Fewer voters than the default say nothing about the factor: the cluster may only have had too few nodes.
-    let usual = NodeConfig::default().replication_factor as usize;
-    let voters = most_voters(plan, reports);
-    if voters > usual {
-        println!(
-            "The groups have up to {voters} replicas, but a restored cluster gets {usual}. To keep the number, end \
-             `ringraft cluster prepare` with `-- --replication-factor {voters}`."
-        );
-    }
-
     if !plan.lost.is_empty() {
         println!("Make sure that the lost nodes cannot start again: together they could go on as the old cluster.");
     }
-}
-
-/// The most voters that a group of the plan has. That shows the present replication factor, while the settings of a
-/// node only have the founding one. Group 0 is left out, because it has up to five voters with any factor.
-fn most_voters(plan: &RecoveryPlan, reports: &[DirectoryReport]) -> usize {
-    let mut most = 0;
-    for report in reports {
-        for replica in report.replicas.iter().filter(|replica| replica.group != CONTROL_GROUP.0) {
-            let is_source = plan.groups.get(replica.group as usize).is_some_and(|source| source.node == report.node);
-            if is_source {
-                most = most.max(replica.voters.len());
-            }
-        }
-    }
-    most
 }
 
 fn backup(arguments: &Give) -> Result<CommandOutcome> {

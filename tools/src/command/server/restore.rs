@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use ringraft_access::Document;
 use ringraft_engine::config::{NodeArgs, NodeConfig, NodeConfigError, ValidNodeConfig};
-use ringraft_engine::host::restore::{self, RestoredUsers, SinceBackup};
+use ringraft_engine::data_dir::layout::IDENTITY;
+use ringraft_engine::host::restore::{self, Origin, RestoredUsers, SinceBackup, WithoutTls};
 
 use super::node::{exit_code, load};
 use crate::command::shared::permissions::keep_files_private;
@@ -21,19 +22,18 @@ Examples:
   ringraft node --config /etc/ringraft.toml
   ringraft join --data-dir /var/lib/ringraft/data --address 10.0.0.2:7100 --seed 10.0.0.1:7100
 
-Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Its replication factor is that of its own settings, 3 by default. Keys keep their versions, and \
+Then start the node, and let others join it. The new cluster needs an id of its own. It can have other groups, shards and nodes than the old one; without --groups it has as many groups, but at least one for each shard. Without --replication-factor it has the old cluster's. Keys keep their versions, and \
 new versions are higher: the more so, the older the backup is. If another backup was restored since this one was made, give \
---versions-above. Sessions are not restored. Users and roles are; if their permissions were on, that needs \
-tls = require.
+--versions-above. Sessions are not restored. Users and roles are. The backup of a secured cluster needs \
+tls = require, or --open.
 
 Every setting of a node works here too, as a flag, as a variable or in the file of --config. `ringraft node --help` \
 describes them all.";
 
-const DROPPED: &str = "\
-WARNING: THE RESTORED KEYS ARE NOT PROTECTED. In the backup, users have limited permissions. This node does not require TLS, so it \
-cannot identify users: the users and roles were left out, and whoever can connect may read, change and delete everything. \
-To keep the protection, delete the restored data, and restore the backup again with tls = require, or with `ringraft cluster \
-start --secure`.";
+const OPENED: &str = "\
+WARNING: THE RESTORED KEYS ARE NOT PROTECTED. The backup is of a secured cluster, and this node does not require TLS: \
+whoever can connect may read, change and delete everything. To keep the protection, delete the restored data, and restore \
+the backup again without --open.";
 
 /// The interval between progress lines.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
@@ -49,20 +49,44 @@ pub(crate) struct Restore {
     /// [default: go by the backup and its age].
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u64).range(..=1 << 62))]
     versions_above: Option<u64>,
+    /// Restore the backup of a secured cluster to a node without tls = require. Whoever can connect to the node can
+    /// then read and change all data.
+    #[arg(long)]
+    open: bool,
     #[command(flatten)]
     node: NodeArgs,
 }
 
-/// By default the new cluster has as many groups as the old one, so keys that shared a group still do.
+/// The node's settings. Where they are silent, the new cluster has the numbers of the old one.
 fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError> {
-    let config = load(&arguments.node)?;
-    let is_set = arguments.node.resolve()?.origins.contains_key("groups");
-    match arguments.backups.first().filter(|_| !is_set).and_then(|backup| restore::groups_of(backup)) {
-        Some(groups) => {
-            (NodeConfig { groups: groups.max(config.shards.into()), ..NodeConfig::clone(&config) }).validate()
-        }
-        None => Ok(config),
+    let given = load(&arguments.node)?;
+    let Some(origin) = Origin::of(&arguments.backups) else { return Ok(given) };
+
+    // What an interrupted restore has left in the directory is not the operator's choice.
+    let sources = arguments.node.resolve()?.origins;
+    let is_chosen = |key: &str| sources.get(key).is_some_and(|source| source != IDENTITY);
+
+    // With as many groups as before, keys that shared a group still do.
+    let mut config = NodeConfig::clone(&given);
+    if !is_chosen("groups") {
+        config.groups = origin.groups.max(config.shards.into());
     }
+
+    let own = config.replication_factor;
+    match origin.replication_factor {
+        Some(old) if !is_chosen("replication_factor") => {
+            config.replication_factor = old;
+            eprintln!("ringraft: the replication factor is {old}, as in the backup");
+        }
+        Some(old) if old != own => {
+            eprintln!("ringraft: the replication factor is {own}, as this node's settings say; the backup has {old}");
+        }
+        None if !is_chosen("replication_factor") => {
+            eprintln!("ringraft: the replication factor is {own}, because the backup does not record one");
+        }
+        _ => {}
+    }
+    config.validate()
 }
 
 pub(crate) fn run(arguments: &Restore) -> ExitCode {
@@ -80,7 +104,8 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     let (dir, groups) = (config.data_dir.clone(), config.groups);
     let mut reported_at = Instant::now();
     let since = SinceBackup::now(arguments.versions_above.unwrap_or(0));
-    let restored = restore::restore_above(&config, &arguments.backups, since, |bytes, all| {
+    let without_tls = if arguments.open { WithoutTls::Open } else { WithoutTls::Refuse };
+    let restored = restore::restore_above(&config, &arguments.backups, since, without_tls, |bytes, all| {
         if reported_at.elapsed() >= REPORT_EVERY {
             reported_at = Instant::now();
             eprintln!("ringraft: {} of {} MiB", bytes >> 20, all >> 20);
@@ -88,6 +113,9 @@ pub(crate) fn run(arguments: &Restore) -> ExitCode {
     });
     match restored {
         Ok((restored, users, version)) => {
+            if restored.is_opened {
+                eprintln!("ringraft: {OPENED}");
+            }
             report_users(&users);
             report_versions(version, since.now_ms / 1_000 < restored.backup.begun_s);
             let keys = restored.keys;
@@ -123,7 +151,9 @@ fn report_versions(version: u64, is_clock_behind: bool) {
 fn report_users(users: &RestoredUsers) {
     match users {
         RestoredUsers::Absent => {}
-        RestoredUsers::Dropped => eprintln!("ringraft: {DROPPED}"),
+        RestoredUsers::Dropped => {
+            eprintln!("ringraft: the users and roles were left out, because only TLS identifies users")
+        }
         RestoredUsers::Kept(text) => match Document::decode(text) {
             Ok(Document { users, roles, enforced, .. }) => eprintln!(
                 "ringraft: {} user(s) and {} role(s) are restored, and permissions are {}. Their certificates and token files \

@@ -142,11 +142,12 @@ fn tell_the_service(plan: &Plan, foreign: &[&Path]) -> String {
 /// The commands that make a node's data directory, and start it.
 fn create_and_start(plan: &Plan, node: &PreparedNode, seeds: &[String]) -> String {
     let config = config_flag(plan);
+    let open = if plan.open { " --open" } else { "" };
     let creation = match node.creation {
         Creation::Format => format!("  runuser -u ringraft -- ringraft format {config}\n"),
         Creation::Restore => format!(
             "  install -d -o ringraft -g ringraft {BACKUPS} && mv ringraft-*.backup {BACKUPS} && chown ringraft {BACKUPS}/*\n  \
-             runuser -u ringraft -- ringraft restore {config} {BACKUPS}/* && rm -r {BACKUPS}\n"
+             runuser -u ringraft -- ringraft restore {config}{open} {BACKUPS}/* && rm -r {BACKUPS}\n"
         ),
         Creation::Join => {
             let replace = match &node.replaces {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, FromArgMatches};
 use ringraft_access::{ADMIN, MONITOR};
 use ringraft_engine::config::{NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file};
+use ringraft_engine::host::restore::Origin;
 use ringraft_tools::authority::SCRAPER;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +31,9 @@ pub(super) struct Plan {
     /// The backups from which the first node is made.
     #[serde(skip)]
     pub(super) backups: Vec<PathBuf>,
+    /// The replication factor of the backups. Nodes that are added later copy it from the others.
+    #[serde(skip)]
+    replication_factor: Option<u32>,
     /// The most shards that the disks of the new nodes hold, if the operator has said so.
     #[serde(skip)]
     pub(super) disk_shards: Option<u16>,
@@ -82,15 +86,15 @@ pub(super) fn usual_groups(shards: u16, nodes: usize) -> u32 {
 }
 
 impl Plan {
-    /// Plans a new cluster. `old_groups` is the number of groups in the backup that it is restored from.
-    pub(super) fn new(arguments: &Prepare, hosts: &[Host], old_groups: Option<u32>) -> Result<Self, String> {
+    /// Plans a new cluster. `origin` is the cluster whose backup it is restored from.
+    pub(super) fn new(arguments: &Prepare, hosts: &[Host], origin: Option<Origin>) -> Result<Self, String> {
         let cores = hosts.iter().map(|host| host.cores).min().unwrap_or(1);
         let bounds = ShardBounds { cores: cores.into(), groups: None, disk_shards: arguments.disk_shards };
         let shards = arguments.shards.unwrap_or_else(|| bounds.best());
 
         // Keys that shared a group can only be sure to share one again if the number stays. But every shard needs a
         // group, and if the number must change anyway, it may as well leave room to grow.
-        let kept_groups = old_groups.filter(|groups| *groups >= shards.into());
+        let kept_groups = origin.map(|origin| origin.groups).filter(|groups| *groups >= shards.into());
         Ok(Self {
             cluster_id: format!("{:032x}", rand::random::<u128>()),
             endpoints: hosts.iter().map(|host| host.at(arguments.port)).collect(),
@@ -108,6 +112,7 @@ impl Plan {
                 .map(std::path::absolute)
                 .collect::<Result<_, _>>()
                 .map_err(|error| format!("--restore: {error}"))?,
+            replication_factor: origin.and_then(|origin| origin.replication_factor),
             disk_shards: arguments.disk_shards,
             // Under the old authority the old clients must keep working, also those that the backup has no user for.
             has_first_users: !arguments.open && arguments.authority.is_none(),
@@ -140,6 +145,7 @@ impl Plan {
             String::from("--repair=auto"),
             String::from("--io-backend=io_uring"),
         ];
+        chosen.extend(self.replication_factor.map(|factor| format!("--replication-factor={factor}")));
         // A later node takes the placement of the others instead, which may be too old to know the setting.
         if is_first_machine {
             chosen.push(String::from("--placement=even"));

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use ringraft_engine::host::restore::Origin;
 use ringraft_tools::authority::Authority;
 
 use super::Prepare;
@@ -20,6 +21,9 @@ const UNDER_NEW_AUTHORITY: &str = "\
 On machines that you use again, first stop the old node and move its data away.
 Without --authority, no certificate or token file of the old cluster works with the new one.
 ";
+const OPENED: &str = "\
+WARNING: THE RESTORED KEYS ARE NOT PROTECTED. The backup is of a secured cluster, and --open gives its data to whoever can connect.
+";
 const OTHER_GROUPS: &str =
     "keys without a common {tag} may then be in different groups, and a request with both is refused";
 
@@ -29,13 +33,17 @@ pub(super) fn old_authority(directory: &Path) -> Result<Authority> {
     if directory.join("authority.json").exists() { Authority::open(directory) } else { Err(problem().into()) }
 }
 
-/// Checks that the backups are whole, and of a cluster of the `old` authority. Returns their number of groups, or `None`
+/// Checks that the backups are whole, and of a cluster of the `old` authority. Returns that cluster, or `None`
 /// if there is no backup.
-pub(super) fn check_backups(backups: &[PathBuf], old: Option<&Authority>) -> Result<Option<u32>> {
-    let mut groups = None;
+pub(super) fn check_backups(backups: &[PathBuf], old: Option<&Authority>) -> Result<Option<Origin>> {
     let mut needed_parts = BTreeSet::new();
     let mut given_parts = BTreeSet::new();
     for path in backups {
+        ensure!(
+            path.is_file() || !path.exists() && path != Path::new("-"),
+            "{} is not a regular file: write the backup to a file first, because the steps copy it",
+            path.display()
+        );
         let (head, _) = verify(path)?;
         if old.is_some_and(|old| old.cluster_ids().all(|id| id != head.cluster_id)) {
             let problem = format!(
@@ -45,7 +53,6 @@ pub(super) fn check_backups(backups: &[PathBuf], old: Option<&Authority>) -> Res
             );
             return Err(Usage::of(problem).into());
         }
-        groups = Some(head.groups);
         if let Some(part) = head.part {
             needed_parts.extend(part.nodes);
             given_parts.insert(part.node);
@@ -59,14 +66,15 @@ pub(super) fn check_backups(backups: &[PathBuf], old: Option<&Authority>) -> Res
              directory, and give --restore for each file of `ringraft recover backup`"
         );
     }
-    Ok(groups)
+    Ok(Origin::of(backups))
 }
 
-/// The lines before the steps: what to do with the old cluster, and what becomes of its groups.
-pub(super) fn preface(arguments: &Prepare, old_groups: u32, nodes: &[PreparedNode]) -> String {
+/// The lines before the steps: what to do with the old cluster, and what becomes of its groups, replicas and protection.
+pub(super) fn preface(arguments: &Prepare, origin: Origin, nodes: &[PreparedNode]) -> String {
     let mut text = String::from(if arguments.authority.is_some() { UNDER_OLD_AUTHORITY } else { UNDER_NEW_AUTHORITY });
 
     let config = &nodes[0].config;
+    let old_groups = origin.groups;
     let usual = usual_groups(config.shards, nodes.len());
     let is_chosen = arguments.given("groups").is_some();
     if config.groups != old_groups {
@@ -83,6 +91,19 @@ pub(super) fn preface(arguments: &Prepare, old_groups: u32, nodes: &[PreparedNod
              cores and nodes. For those, end this command with `-- --groups {usual}`; {OTHER_GROUPS}."
         );
     }
+
+    if arguments.given("replication_factor").is_none() {
+        let factor = config.replication_factor;
+        let reason =
+            if origin.replication_factor.is_some() { "as in the backup" } else { "since the backup records none" };
+        let _ = writeln!(
+            text,
+            "The replication factor is {factor}, {reason}. For another, end this command with `-- --replication-factor N`."
+        );
+    }
+    if origin.was_secured && arguments.open {
+        text.push_str(OPENED);
+    }
     text + "\n"
 }
 
@@ -97,9 +118,10 @@ mod tests {
     fn restored(old_groups: u32, flags: &str) -> (u32, String) {
         let given = arguments(&format!("--cores 32 --restore b a b c{flags}"));
         let hosts = Host::read_all(&given.hosts, given.cores).unwrap();
-        let nodes = Plan::new(&given, &hosts, Some(old_groups)).unwrap().nodes(hosts, 1).unwrap();
+        let origin = Origin { groups: old_groups, replication_factor: None, was_secured: false };
+        let nodes = Plan::new(&given, &hosts, Some(origin)).unwrap().nodes(hosts, 1).unwrap();
         assert!(nodes.iter().all(|node| node.text.contains("\nplacement = \"even\"\n")));
-        (nodes[0].config.groups, preface(&given, old_groups, &nodes))
+        (nodes[0].config.groups, preface(&given, origin, &nodes))
     }
 
     #[test]

@@ -208,6 +208,8 @@ pub(crate) struct Background {
     is_loaded: bool,
     /// The load over those ticks.
     requests_per_second: u64,
+    /// The host tells the time. Otherwise no slice could ever fall due, so nothing is paced.
+    has_clock: bool,
     /// A flush or a commit was slow in the last tick.
     has_slow_write: bool,
     /// The activity of the node's other shards.
@@ -264,7 +266,8 @@ impl Background {
         self.served.rotate_left(1);
 
         let requests = served.requests.saturating_sub(before.requests);
-        self.is_loaded = requests >= LOAD_TICKS && now_us > 0;
+        self.has_clock = now_us > 0;
+        self.is_loaded = requests >= LOAD_TICKS && self.has_clock;
         self.requests_per_second = requests * 1_000_000 / (LOAD_TICKS * tick_us).max(1);
         self.has_slow_write = served.slowest_write_us >= SLOW_WRITE_US;
 
@@ -380,7 +383,7 @@ impl Background {
             matches!(task, Task::Send | Task::Backup) || (task == Task::Snapshot && self.backup_snapshot_ticks > 0);
 
         match task {
-            _ if !is_loaded && (!is_copy || self.is_pressed) => Pace::FULL,
+            _ if !is_loaded && (!is_copy || self.is_pressed || !self.has_clock) => Pace::FULL,
             Task::Sort if self.read_waited_us > READ_WAIT_US => Pace::FULL,
             Task::Sort | Task::Scrub | Task::Defragment | Task::Zero => needed,
             _ if self.is_pressed => Pace::FULL,

@@ -62,7 +62,10 @@ struct View {
 }
 
 impl View {
-    fn of(replies: Replies) -> Self {
+    fn of(mut replies: Replies) -> Self {
+        // The choice among equal replicas must not depend on who has answered first.
+        replies.sort_by_key(|(shard, _)| *shard);
+
         let mut view = Self::default();
         for (shard, outcome) in replies {
             let Ok(AdminReply::BackupView { led, sources }) = outcome else {

@@ -17,7 +17,8 @@ const BACKUP: &str = "\
 to write a backup, run `ringraft backup --to FILE`; to check one, run `ringraft backup verify FILE`";
 
 const RESTORE: &str = "\
-a backup is restored into a new cluster; for a local one, run `ringraft cluster start --dir NEW_DIR --restore BACKUP`";
+a backup is restored into a new cluster; for a local one, run `ringraft cluster start --dir NEW_DIR --restore BACKUP`. \
+`ringraft import BACKUP` copies its keys into a running cluster";
 
 const WAIT: &str = "\
 to limit the wait for a change of nodes, say --wait SECONDS; --timeout-ms, where a command has it, is for one request";

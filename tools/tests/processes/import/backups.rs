@@ -4,6 +4,7 @@ use std::fs;
 
 use ringraft_client::tokio::token_key;
 use ringraft_client::wire::{Consistency, Operation};
+use ringraft_engine::snapshot::{BLOCK_BYTES, BackupPart, BackupReader};
 use ringraft_net::keys::LEASE_SUFFIX;
 
 use super::{Target, bytes};
@@ -45,8 +46,21 @@ fn a_deleted_prefix_comes_back_and_no_other_key_changes() {
     assert_eq!((target.ask("GET a/2"), target.get("a/3"), target.ask("GET b")), (bytes("two"), None, bytes("newer")));
 }
 
+/// The same groups, under the head of a partial backup.
+fn as_one_of_two_parts(whole: &[u8]) -> Vec<u8> {
+    let mut reader = BackupReader::default();
+    reader.push(whole, |_, _| {}).expect("a backup");
+    let mut head = reader.head().expect("a head").clone();
+    head.part = Some(BackupPart { plan: String::from("plan"), node: 1, nodes: vec![1, 2] });
+
+    let part = [&head.encode(), &whole[BLOCK_BYTES..whole.len() - BLOCK_BYTES]].concat();
+    let mut reader = BackupReader::default();
+    reader.push(&part, |_, _| {}).expect("whole groups");
+    [part, reader.end()].concat()
+}
+
 #[test]
-fn a_damaged_backup_changes_nothing() {
+fn a_damaged_or_partial_backup_changes_nothing() {
     let target = Target::start(&[]);
 
     // These are more keys than one batch holds, so the first would be written before the damage is seen.
@@ -61,9 +75,12 @@ fn a_damaged_backup_changes_nothing() {
     let whole = fs::read(target.lab.dir.path().join("all.backup")).unwrap();
     let mut flipped = whole.clone();
     *flipped.last_mut().unwrap() ^= 1;
-    for (content, reason) in
-        [(&whole[..whole.len() - 1], "it is cut off"), (&flipped[..], "damaged"), (b"", "not a ringraft backup")]
-    {
+    for (content, reason) in [
+        (&whole[..whole.len() - 1], "it is cut off"),
+        (&flipped, "damaged"),
+        (&as_one_of_two_parts(&whole), "only one node's part"),
+        (b"", "not a ringraft backup"),
+    ] {
         fs::write(target.lab.dir.path().join("bad.backup"), content).unwrap();
         let said = target.import("bad.backup --mirror", 1).stderr;
         assert!(said.contains(reason) && said.contains("bad.backup") && said.contains("nothing was changed"), "{said}");

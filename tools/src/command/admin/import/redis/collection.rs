@@ -13,7 +13,7 @@ pub(super) fn encode(kind: Kind, parts: &[Vec<u8>]) -> Result<Vec<u8>> {
         // Redis sends the members in the order in which ringraft keeps them: by score, and then by their bytes.
         for [member, score] in parts.as_chunks().0 {
             built.push(member);
-            built.push(&score_of(score).context("a sorted set has a score that is no number")?.to_le_bytes());
+            built.push(&score_of(score).context("a sorted set has a score that is not a number")?.to_le_bytes());
         }
     } else {
         built.extend(parts.iter().map(Vec::as_slice));

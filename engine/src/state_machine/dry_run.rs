@@ -130,7 +130,7 @@ impl DryRun<'_> {
         let Some((command, words)) = commands::parse(text) else {
             return Err("ERR unknown command, or wrong number of arguments, in a script");
         };
-        if command.is_about_group() || matches!(command.verb, Verb::Watch | Verb::WatchKeys) {
+        if command.is_about_group() || matches!(command.verb, Verb::Watch | Verb::WatchKeys | Verb::Expiries) {
             return Err("ERR This Redis command is not allowed from script");
         }
         if command.forges_collection(words.clone()) {

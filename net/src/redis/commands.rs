@@ -45,6 +45,7 @@ pub enum Verb {
     Expire,
     ExpireAt,
     ExpireTime,
+    Expiries,
     FlushAll,
     FlushKeys,
     Get,
@@ -291,8 +292,11 @@ pub static FLUSH_KEYS: Command = blind("flushkeys", -1, GROUP, Verb::FlushKeys);
 /// changes no key of a client, so it counts as a read.
 pub static WATCH_KEYS: Command = Command { since: 12, ..read("watchkeys", -2, ALL, Verb::WatchKeys) };
 
+/// `EXPIRIES` reads the versions and expiry times of many keys, for an export. It is hidden from Redis clients and scripts.
+static EXPIRIES: Command = Command { since: 12, ..read("expiries", -2, ALL, Verb::Expiries) };
+
 /// The commands that replicas execute, but that Redis clients and scripts do not see. They are written in upper case.
-static HIDDEN: &[&Command] = &[&FLUSH_KEYS, &WATCH_KEYS];
+static HIDDEN: &[&Command] = &[&EXPIRIES, &FLUSH_KEYS, &WATCH_KEYS];
 
 /// Like [`find`], for a command that a replica executes.
 #[must_use]

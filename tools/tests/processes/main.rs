@@ -18,6 +18,7 @@ mod data_dir;
 mod ending;
 mod endpoints;
 mod environment;
+mod export;
 mod failover;
 mod flawed_certificates;
 mod founders;

@@ -14,7 +14,7 @@ use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir,
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Runs the binary with this standard input.
-fn fed(arguments: &[&str], input: &str) -> Output {
+pub(crate) fn fed(arguments: &[&str], input: &str) -> Output {
     let mut command = Command::new(binary());
     command.args(arguments).env_remove("RINGRAFT_ENDPOINTS");
     let mut child =

@@ -3,10 +3,11 @@
 //! A TTL counts from the time of the log, which the leader advances right before a command. Clients give absolute times
 //! as wall-clock times, and the time of the log may differ from the wall clock.
 
-use ringraft_net::redis::Words;
 use ringraft_net::redis::commands::{Command, Verb};
+use ringraft_net::redis::{Words, reply};
 
 use super::{Failed, Keyspace, KeyspaceView, SHOWN_BYTES_MAX, bulk_or_null, integer, numbers};
+use crate::state_machine::store::Item;
 
 /// When a key is to expire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,22 @@ pub(super) fn query(view: KeyspaceView<'_>, verb: Verb, key: &[u8]) -> i64 {
         _ => view.store.offsets().to_clocks(expires_ms),
     };
     shown.cast_signed()
+}
+
+/// `EXPIRIES key ...`: the version of each key, followed by its `PEXPIRETIME`.
+pub(super) fn with_versions(view: KeyspaceView<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
+    let offsets = view.store.offsets();
+    reply::array(out, 2 * (words.len() - 1));
+    for key in words.from(1) {
+        let item = view.store.item(key);
+        let time = match item.map(Item::expires_ms) {
+            None => -2,
+            Some(None) => -1,
+            Some(Some(expires_ms)) => offsets.to_clocks(expires_ms).cast_signed(),
+        };
+        reply::integer(out, item.map_or(0, Item::version).cast_signed());
+        reply::integer(out, time);
+    }
 }
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`, and the same in milliseconds or with a time. A time in the past removes the key.

@@ -143,6 +143,10 @@ fn read_any(view: KeyspaceView<'_>, command: &Command, words: &Words<'_>, out: &
         Verb::Ttl | Verb::PTtl | Verb::ExpireTime | Verb::PExpireTime => {
             integer(expiry::query(view, command.verb, key), out)
         }
+        Verb::Expiries => {
+            expiry::with_versions(view, words, out);
+            Ok(())
+        }
         Verb::Watch => {
             reply::array(out, words.len() - 1);
             words.from(1).for_each(|key| reply::integer(out, view.store.version(key).cast_signed()));

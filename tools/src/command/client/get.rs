@@ -2,9 +2,11 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
-use ringraft_net::wire::{Consistency, Operation, OperationResult};
-use serde_json::json;
+use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
+use serde_json::{Value, json};
 
+use super::batch::EXPIRES_AT_MS;
+use super::stored::{StoredKey, StoredKeys};
 use crate::command::shared::bytes::{print_bytes, put_bytes};
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{CommandOutcome, NOT_FOUND, SUCCESS, Usage};
@@ -18,6 +20,8 @@ Examples:
       a value that is at most half a second old
   ringraft get --dir ./cluster --json greeting
   ringraft get --dir ./cluster picture > picture.png
+
+With --json, a key that expires has expires_at_ms: its end, in milliseconds since 1970.
 
 For a key that is not UTF-8 use `ringraft get-batch`, which takes it in hexadecimal, as key_hex:
   echo '{\"key_hex\": \"ff00\"}' | ringraft get-batch --dir ./cluster
@@ -48,7 +52,7 @@ pub(crate) fn run(arguments: &Get) -> Result<CommandOutcome> {
         return Err(Usage::of("--max-staleness-ms bounds stale reads only; add --consistency stale").into());
     }
     if arguments.target.json {
-        return with_version(arguments, bound.unwrap_or(0));
+        return print_json(arguments, bound.unwrap_or(0));
     }
     let operation = Operation::Get { key: arguments.key.clone().into_bytes() };
     let answer = client::run(&arguments.target, operation, consistency, bound.unwrap_or(0))?;
@@ -61,19 +65,25 @@ pub(crate) fn run(arguments: &Get) -> Result<CommandOutcome> {
     Ok(if value.is_some() { SUCCESS } else { NOT_FOUND })
 }
 
-/// Prints one JSON object that includes the key's version.
-fn with_version(arguments: &Get, max_staleness_ms: u32) -> Result<CommandOutcome> {
-    let answer = client::with_client(&arguments.target, async |client| {
-        let key = arguments.key.clone();
-        let answer = client.get_versioned(key, arguments.consistency, max_staleness_ms).await;
+fn print_json(arguments: &Get, max_staleness_ms: u32) -> Result<CommandOutcome> {
+    let (found, position) = client::with_client(&arguments.target, async |client| {
+        let stored_keys = StoredKeys::new(&client, arguments.consistency, max_staleness_ms);
+        let answer = stored_keys.get(arguments.key.as_bytes()).await;
         client.explained(answer).await.context("not done")
     })?;
-    let found = answer.value;
-    let mut object = json!({ "key": arguments.key, "found": found.is_some() });
-    put_bytes(&mut object, "value", found.as_ref().map(|item| &*item.value));
-    if let Some(item) = &found {
-        object["version"] = json!(item.version);
-    }
-    println!("{}", client::with_position(object, answer.position));
+    println!("{}", object(&arguments.key, found.as_ref(), position));
     Ok(if found.is_some() { SUCCESS } else { NOT_FOUND })
+}
+
+/// What was `found` under `key` as a JSON object, with its version and its end.
+pub(super) fn object(key: &str, found: Option<&StoredKey>, position: Position) -> Value {
+    let mut object = json!({ "key": key, "found": found.is_some() });
+    put_bytes(&mut object, "value", found.map(|stored| &*stored.item.value));
+    if let Some(stored) = found {
+        object["version"] = json!(stored.item.version);
+    }
+    if let Some(expires_at_ms) = found.and_then(|stored| stored.expires_at_ms) {
+        object[EXPIRES_AT_MS] = json!(expires_at_ms);
+    }
+    client::with_position(object, position)
 }

@@ -1,4 +1,8 @@
-//! `ringraft list`: lists the keys of all groups in order.
+//! `ringraft list`: lists the keys of all groups in order. Without a limit, that is an export.
+//!
+//! Invariant: it holds two pages at a time, however many keys there are: the one that it prints, and the next.
+
+mod printer;
 
 use std::io::IsTerminal;
 
@@ -6,12 +10,11 @@ use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::internal::owning_token_key;
 use ringraft_client::tokio::Client;
-use ringraft_client::{KeyValue, RangeQuery, key_behind, prefix_end};
+use ringraft_client::{ClientError, KeyValue, PAGE_BYTES_MAX, PAGE_KEYS, RangeQuery, key_behind, prefix_end};
 use ringraft_net::wire::Consistency;
-use serde_json::{Value, json};
 
-use super::batch::{line_of, object_of};
-use crate::command::shared::bytes::{print_bytes, put_bytes};
+use self::printer::{Printer, plain};
+use super::stored::{StoredKey, StoredKeys};
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
 
@@ -26,7 +29,10 @@ Examples:
   ringraft list --dir ./cluster > pairs.tsv                    `put-batch` can read this file
 
 A pair that is not plain text on one line is printed as a JSON object {\"key\": \"k\", \"value\": \"v\"}, with \
-key_hex and value_hex for bytes that are not text.
+key_hex and value_hex for bytes that are not text. So is a key that expires: expires_at_ms is its end, in \
+milliseconds since 1970.
+
+If the command fails midway, its exit code is 1, and it ends with a line that the batch commands refuse.
 
 The list is not a snapshot of the whole cluster: each group is read at its own moment, so writes made meanwhile may \
 appear in one group and not in another.";
@@ -43,6 +49,9 @@ pub(crate) struct ListKeys {
 
 /// The number of keys that a terminal gets unless `--limit` says otherwise.
 const TERMINAL_LIMIT: u32 = 1_000;
+
+/// The most keys of a page. Every page asks every group, so large pages need fewer requests.
+const PAGE_KEYS_MAX: usize = 8_192;
 
 /// Which keys to list, and how to read them.
 #[derive(Debug, Args)]
@@ -65,7 +74,7 @@ pub(super) struct Listing {
     /// How many keys to list at most; 0: all. The default is 1,000 in a terminal, and all into a pipe or a file.
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
-    /// Print keys without values.
+    /// Print keys without their values and ends.
     #[arg(long)]
     keys_only: bool,
     /// How fresh the values must be: linearizable, lease, follower or stale; see `ringraft get --help`.
@@ -129,82 +138,106 @@ impl Listing {
     }
 }
 
-/// Returns the keys to print, and whether there are more of them beyond the limit.
-pub(super) async fn fetch(client: &Client, arguments: &Listing) -> Result<(Vec<KeyValue>, bool)> {
-    let prefix = arguments.chosen_prefix().unwrap_or_default();
-    let limit = arguments.limit();
-    let mut items = Vec::new();
-    let mut query = arguments.query();
-    let mut hidden_count = 0_u32;
-    loop {
-        if limit > 0 {
-            // Ask for one extra key to learn whether there are more. The page size grows with the number of hidden
-            // keys, so that a long lock queue takes few requests.
-            query.limit = (limit - items.len() as u32).saturating_add(1).max(hidden_count);
+/// The pages of a listing, without the hidden keys.
+struct Pages<'a> {
+    client: &'a Client,
+    listing: &'a Listing,
+    /// The query for the next page; `None` after the last.
+    query: Option<RangeQuery>,
+    /// How many keys the limit still allows.
+    keys_left: usize,
+    /// How many keys the next page should have.
+    page_keys: usize,
+    hidden_count: usize,
+    /// Whether there are keys beyond the limit.
+    has_more: bool,
+}
+
+impl<'a> Pages<'a> {
+    fn new(client: &'a Client, listing: &'a Listing) -> Self {
+        let query = listing.query();
+        let keys_left = if query.limit == 0 { usize::MAX } else { query.limit as usize };
+        Self { client, listing, query: Some(query), keys_left, page_keys: PAGE_KEYS, hidden_count: 0, has_more: false }
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<KeyValue>>, ClientError> {
+        let Some(query) = self.query.take() else { return Ok(None) };
+
+        // Ask for one extra key to learn whether there are more. The page size grows with the number of hidden
+        // keys, so that a long lock queue takes few requests.
+        let wanted = self.keys_left.saturating_add(1).max(self.hidden_count);
+        let query = query.limit(wanted.min(self.page_keys) as u32);
+        let page = self.client.range_with(&query, self.listing.consistency, 0).await?;
+        self.query = page.next.map(|next| query.after(next));
+
+        // What the groups send beyond the bytes of a page is read again. So ask for as many keys as have just fitted.
+        let bytes: usize = page.items.iter().map(|item| item.key.len() + item.value.len()).sum();
+        let mean_bytes = bytes / page.items.len().max(1);
+        self.page_keys = (PAGE_BYTES_MAX / mean_bytes.max(1)).clamp(1, PAGE_KEYS_MAX);
+
+        let prefix = self.listing.chosen_prefix().unwrap_or_default();
+        let mut items = page.items;
+        let listed_count = items.len();
+        items.retain(|item| self.listing.filter.shows(&item.key, prefix));
+        self.hidden_count += listed_count - items.len();
+
+        if items.len() > self.keys_left {
+            items.truncate(self.keys_left);
+            self.has_more = true;
+            self.query = None;
         }
-        let page = client.range_with(&query, arguments.consistency, 0).await;
-        let page = client.explained(page).await.context("not listed")?;
-        for item in page.items {
-            if !arguments.filter.shows(&item.key, prefix) {
-                hidden_count = hidden_count.saturating_add(1);
-            } else if limit > 0 && items.len() == limit as usize {
-                return Ok((items, true));
-            } else {
-                items.push(item);
-            }
-        }
-        let Some(next) = page.next else { return Ok((items, false)) };
-        query = query.after(next);
+        self.keys_left -= items.len();
+        Ok(Some(items))
     }
 }
 
 pub(crate) fn run(arguments: &ListKeys) -> Result<CommandOutcome> {
     let ListKeys { target, listing } = arguments;
-    let (items, more) = client::with_client(target, async |client| fetch(&client, listing).await)?;
-    if target.json {
-        println!("{}", document(&items, more, listing.keys_only));
-        return Ok(SUCCESS);
-    }
-    print_lines(&items, listing.keys_only);
-    if let (true, Some(last)) = (more, items.last()) {
-        let last = String::from_utf8_lossy(&last.key);
+    let last_before_more = client::with_client(target, async |client| print(&client, listing, target.json).await)?;
+    if let Some(last) = last_before_more.filter(|_| !target.json) {
+        let last = String::from_utf8_lossy(&last);
         eprintln!("ringraft: there are more keys; continue with --after {last:?}");
     }
     Ok(SUCCESS)
 }
 
-/// The result of a listing as one JSON object.
-pub(super) fn document(items: &[KeyValue], more: bool, keys_only: bool) -> Value {
-    let keys: Vec<Value> = items.iter().map(|item| object(item, keys_only)).collect();
-    json!({ "keys": keys, "more": more })
-}
-
-/// Prints a line for each key.
-pub(super) fn print_lines(items: &[KeyValue], keys_only: bool) {
-    print_bytes(&items.iter().flat_map(|item| line(item, keys_only)).collect::<Vec<u8>>());
-}
-
-fn object(item: &KeyValue, keys_only: bool) -> Value {
-    let mut object = json!({ "version": item.version });
-    put_bytes(&mut object, "key", Some(&item.key));
-    if !keys_only {
-        put_bytes(&mut object, "value", Some(&item.value));
+/// Prints the keys of a listing. If there are more beyond its limit, returns the last one that it has printed.
+pub(super) async fn print(client: &Client, listing: &Listing, as_json: bool) -> Result<Option<Vec<u8>>> {
+    let mut printer = Printer::new(as_json, listing.keys_only);
+    let printed = print_pages(client, listing, &mut printer).await;
+    match client.explained(printed).await {
+        Ok(has_more) => Ok(printer.finish(has_more)),
+        Err(error) => {
+            printer.abandon();
+            Err(error).context("not listed")
+        }
     }
-    object
 }
 
-/// Formats key, tab and value, as the batch commands read them. Uses JSON unless both are plain one-line text.
-fn line(item: &KeyValue, keys_only: bool) -> Vec<u8> {
-    let value = (!keys_only).then_some(&item.value[..]);
-    let is_plain = [Some(&item.key[..]), value].into_iter().flatten().all(|bytes| plain(bytes).is_some());
-    let mut line = if is_plain { line_of(&item.key, value) } else { object_of(&item.key, value) };
-    line.push(b'\n');
-    line
-}
+/// Returns whether there are more keys beyond the limit.
+async fn print_pages(client: &Client, listing: &Listing, printer: &mut Printer) -> Result<bool, ClientError> {
+    let stored_keys = StoredKeys::new(client, listing.consistency, 0);
+    let mut pages = Pages::new(client, listing);
+    let mut next_page = pages.next().await?;
+    let groups = client.info().await?.groups;
 
-/// The text, if it can be shown as it is.
-fn plain(bytes: &[u8]) -> Option<&str> {
-    std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control))
+    while let Some(page) = next_page {
+        let print_page = async {
+            let page = if listing.keys_only {
+                page.into_iter().map(|item| StoredKey { item, expires_at_ms: None }).collect()
+            } else {
+                stored_keys.complete(page, groups).await?
+            };
+            printer.print_page(page).await;
+            Ok::<(), ClientError>(())
+        };
+
+        // The nodes read the next page while this one is printed.
+        let (printed, fetched) = tokio::join!(print_page, pages.next());
+        printed?;
+        next_page = fetched?;
+    }
+    Ok(pages.has_more)
 }
 
 /// Escapes bytes for a terminal.
@@ -229,17 +262,5 @@ mod tests {
             assert_eq!(range(line), Some((b"user:".to_vec(), b"user;".to_vec())), "{line}");
         }
         assert_eq!(["a --prefix b", "a --start b", "a --end b"].map(range), [None, None, None]);
-    }
-
-    #[test]
-    fn lines_are_plain_text() {
-        let item = |key: &[u8], value: &[u8]| KeyValue { key: key.to_vec(), value: value.to_vec(), version: 7 };
-        let line = |item: &KeyValue, keys_only| String::from_utf8(line(item, keys_only)).unwrap();
-        assert_eq!(line(&item(b"a", "gr\u{fc}n".as_bytes()), false), "a\tgr\u{fc}n\n");
-        assert_eq!(line(&item(b"b\n", b"\xff"), false), "{\"key\":\"b\\n\",\"value_hex\":\"ff\"}\n");
-        assert_eq!(line(&item(b"b\x1b", b"\xff"), true), "{\"key\":\"b\\u001b\"}\n");
-        assert_eq!(line(&item(b"c", b"x"), true), "c\n");
-        assert_eq!(object(&item(b"a", b"\xff"), false), json!({ "key": "a", "value_hex": "ff", "version": 7 }));
-        assert_eq!(object(&item(b"a", b""), true), json!({ "key": "a", "version": 7 }));
     }
 }

@@ -8,6 +8,7 @@ pub(super) mod list;
 pub(super) mod lock;
 pub(super) mod put;
 pub(super) mod shell;
+mod stored;
 mod ttl;
 pub(super) mod watch;
 mod write;

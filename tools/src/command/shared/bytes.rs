@@ -40,6 +40,16 @@ pub(crate) fn print_bytes(bytes: &[u8]) {
     output::checked(out.write_all(bytes).and_then(|()| out.flush()));
 }
 
+/// Writes control characters as JSON does, so that a terminal shows them and does not obey them.
+pub(crate) fn escaped(text: &str) -> String {
+    let shown = |character: char| match character {
+        '\n' | '\r' | '\t' => character.escape_default().to_string(),
+        _ if character.is_control() => format!("\\u{:04x}", u32::from(character)),
+        _ => character.to_string(),
+    };
+    text.chars().map(shown).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,10 +4,11 @@
 //! |---|---|---|
 //! | `pairs` | `key=value`: the key ends at the first `=` | the text before the first `=`, or the whole line |
 //! | `tsv` | `key<TAB>value`: the key ends at the first tab | the text before the first tab, or the whole line |
-//! | `json` | `{"key": "k", "value": "v"}`, or `key_hex`, `value_hex` | the same, with or without a value |
+//! | `json` | `{"key": "k", "value": "v"}`, or `key_hex`, `value_hex`; perhaps `expires_at_ms` | the same, with or without a value |
 //! | `auto` | `{"` is JSON; the first other line decides for the rest: with a tab TSV, else pairs | the same, but without a tab the line is the key |
 //!
-//! In `tsv`, a line that begins with `{"` and has no tab is JSON too. Exports use this for bytes that TSV cannot hold.
+//! In `tsv`, a line that begins with `{"` and has no tab is JSON too. Exports use this for bytes that TSV cannot hold,
+//! and for keys that expire.
 //! A file that begins with a JSON array, or with an object of several lines, is read whole.
 //!
 //! Invariants: the length limit is enforced while a line is read. Blank lines are skipped. Malformed input is never
@@ -15,15 +16,18 @@
 //! because a line that an export can have written is changed only with `--tidy`. `reading.rs` decides how other lines
 //! are cleaned up.
 
+mod object;
+
 use std::collections::VecDeque;
 use std::io::Read;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
+use ringraft_net::redis::collection::Kind;
 use ringraft_net::text::{self, Charset, LINE_BYTES_MAX, Lines};
-use serde::Deserialize;
-use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
+pub(crate) use self::object::EXPIRES_AT_MS;
+use self::object::{Members, Record, check_duplicates, records};
 use super::reading::{COMMENT, Doubts, Form, HEADER, QUOTES, Reading, quoted, trimmed, with_flags};
 use crate::command::shared::bytes::put_bytes;
 
@@ -39,6 +43,8 @@ pub(crate) struct Item {
     pub(crate) key: Vec<u8>,
     /// The value; empty where only keys are read.
     pub(crate) value: Vec<u8>,
+    /// The end of the key in milliseconds since 1970, if it expires.
+    pub(crate) expires_at_ms: Option<u64>,
 }
 
 /// A key and its value.
@@ -59,7 +65,7 @@ pub(crate) struct Items<R, W> {
     /// Whether no pair was found yet.
     is_first: bool,
     /// The pairs of a JSON document that are still to be returned.
-    queued: VecDeque<Pair>,
+    queued: VecDeque<Record>,
 }
 
 impl<R: Read, W: FnMut(String)> Items<R, W> {
@@ -90,10 +96,10 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             let Some(line) = self.lines.next_line(self.keeps_cr).map_err(with_flags)? else { return Ok(None) };
             self.take(line)?;
         }
-        let Some((key, value)) = self.queued.pop_front() else { return Ok(None) };
+        let Some(Record { key, value, expires_at_ms }) = self.queued.pop_front() else { return Ok(None) };
         ensure!(!key.is_empty(), "the key is empty");
         self.is_first = false;
-        Ok(Some(Item { line: self.doubts.line, key, value }))
+        Ok(Some(Item { line: self.doubts.line, key, value, expires_at_ms }))
     }
 
     /// The next line of a row or a document that has begun in an earlier line.
@@ -141,9 +147,8 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             return Ok(());
         }
         if is_json {
-            check_members::<Members>(text)?;
-            let pair = self.json(&serde_json::from_slice(text).context(NO_JSON)?)?;
-            self.queued.extend(pair);
+            check_duplicates::<Members>(text)?;
+            self.queued.extend(records(&serde_json::from_slice(text).context(NO_JSON)?, self.with_values)?);
             return Ok(());
         }
         if self.form == Form::Auto && (has_tab || self.with_values) {
@@ -156,7 +161,7 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             self.doubts.check_header()?;
         }
         if !(is_header && self.doubts.drop_if(HEADER, false)) {
-            self.queued.push_back((key, value));
+            self.queued.push_back(Record { key, value, expires_at_ms: None });
         }
         Ok(())
     }
@@ -217,56 +222,19 @@ impl<R: Read, W: FnMut(String)> Items<R, W> {
             text.extend(line);
             ensure!(text.len() <= LINE_BYTES_MAX, too_long());
         }
-        check_members::<Members>(&text).and(check_members::<Vec<Members>>(&text))?;
+        check_duplicates::<Members>(&text).and(check_duplicates::<Vec<Members>>(&text))?;
         let mut pairs = VecDeque::new();
         for value in serde_json::Deserializer::from_slice(&text).into_iter() {
             let value: Value = value.context(NO_JSON)?;
             for (item, number) in value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice).iter().zip(1..) {
-                pairs.extend(self.json(item).with_context(|| format!("item {number} of the JSON that begins here"))?);
+                pairs.extend(
+                    records(item, self.with_values)
+                        .with_context(|| format!("item {number} of the JSON that begins here"))?,
+                );
             }
         }
         self.queued = pairs;
         Ok(())
-    }
-
-    /// The pair of an object; `None` if it is to be skipped.
-    fn json(&self, object: &Value) -> Result<Option<Pair>> {
-        if !self.with_values
-            && let Some(key) = object.as_str()
-        {
-            return Ok(Some((key.into(), Vec::new())));
-        }
-        let Some(key) = member(object, "key")? else {
-            ensure!(!object["keys"].is_array(), "it is a list of `ringraft list --json`: take one without --json");
-            // Skip the summary that follows the objects of `get-batch --json`.
-            ensure!(object["done"].is_u64(), "there is no `key`: write {{\"key\": \"k\", \"value\": \"v\"}}");
-            return Ok(None);
-        };
-        if !self.with_values {
-            return Ok(Some((key, Vec::new())));
-        }
-        // `get-batch --json` also lists keys that were not found.
-        if object["found"] == false {
-            return Ok(None);
-        }
-        Ok(Some((key, member(object, "value")?.context("there is no `value`")?)))
-    }
-}
-
-/// The members that a JSON object may have only once. Parsing into this type detects a duplicate, whereas [`Value`]
-/// would silently keep the last.
-#[derive(Deserialize)]
-#[allow(dead_code, reason = "only their number matters")]
-struct Members {
-    key: Option<IgnoredAny>,
-    value: Option<IgnoredAny>,
-}
-
-fn check_members<T: DeserializeOwned>(text: &[u8]) -> Result<()> {
-    let error = serde_json::Deserializer::from_slice(text).into_iter::<T>().find_map(Result::err);
-    match error.map(|error| error.to_string()).filter(|error| error.starts_with("duplicate field")) {
-        Some(error) => bail!("{error} of the JSON: write one object for each pair"),
-        None => Ok(()),
     }
 }
 
@@ -318,36 +286,32 @@ fn begins_document(line: &[u8]) -> bool {
 }
 
 /// Formats a key and an optional value as a line without a newline. Uses the raw bytes, or a JSON object if those would
-/// not read back correctly.
-pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
+/// not read back correctly, or if the key expires.
+pub(crate) fn line_of(key: &[u8], value: Option<&[u8]>, expires_at_ms: Option<u64>) -> Vec<u8> {
+    // A collection is binary, and would get warnings when it is read back.
+    if expires_at_ms.is_some() || value.and_then(Kind::of).is_some() {
+        return object_of(key, value, expires_at_ms);
+    }
+
     let line = value.map_or_else(|| key.to_vec(), |value| [key, b"\t", value].concat());
     let text = trimmed(&line);
     let is_other =
         text.is_empty() || begins_object(&line) || begins_document(text) || value.is_none() && begins_object(text);
     let is_whole = !key.contains(&b'\t') && !key.contains(&b'\r') && !line.contains(&b'\n') && !line.ends_with(b"\r");
-    if is_whole && !is_other && text::is_plain(&line) { line } else { object_of(key, value) }
+    if is_whole && !is_other && text::is_plain(&line) { line } else { object_of(key, value, None) }
 }
 
 /// Formats a key and an optional value as a JSON object, which can hold any bytes as plain text.
-pub(crate) fn object_of(key: &[u8], value: Option<&[u8]>) -> Vec<u8> {
+pub(crate) fn object_of(key: &[u8], value: Option<&[u8]>, expires_at_ms: Option<u64>) -> Vec<u8> {
     let mut object = json!({});
     put_bytes(&mut object, "key", Some(key));
     if value.is_some() {
         put_bytes(&mut object, "value", value);
     }
-    object.to_string().into_bytes()
-}
-
-/// The bytes of a member: text, or hexadecimal digits under `name_hex`.
-fn member(object: &Value, name: &str) -> Result<Option<Vec<u8>>> {
-    match (&object[name], &object[format!("{name}_hex")]) {
-        (Value::String(text), Value::Null) => Ok(Some(text.clone().into_bytes())),
-        (Value::Null, Value::String(digits)) => {
-            hex::decode(digits).map(Some).with_context(|| format!("`{name}_hex` is not hexadecimal"))
-        }
-        (Value::Null, Value::Null) => Ok(None),
-        _ => bail!("expected a string in `{name}`, or hexadecimal digits in `{name}_hex`"),
+    if let Some(expires_at_ms) = expires_at_ms {
+        object[EXPIRES_AT_MS] = json!(expires_at_ms);
     }
+    object.to_string().into_bytes()
 }
 
 impl<R: Read, W: FnMut(String)> Iterator for Items<R, W> {

@@ -17,7 +17,7 @@ use anyhow::Result;
 use clap::Args;
 use ringraft_net::wire::Consistency;
 
-pub(super) use self::input::{line_of, object_of};
+pub(super) use self::input::{EXPIRES_AT_MS, line_of, object_of};
 use self::reading::Reading;
 use crate::command::shared::client::ClusterArgs;
 use crate::command::shared::outcome::CommandOutcome;
@@ -29,7 +29,8 @@ Examples:
   ringraft put-batch --dir ./cluster --format json --json < pairs.jsonl
 
 A line is `key=value`, `key<TAB>value`, or a JSON object {\"key\": \"k\", \"value\": \"v\"}, with key_hex and \
-value_hex for bytes that are not text. A line that starts with {\" is always JSON, and the file may also be one JSON \
+value_hex for bytes that are not text, and expires_at_ms for the end of a key, in milliseconds since 1970. A key \
+whose end has passed is absent afterwards. A member that ringraft does not write is an error. A line that starts with {\" is always JSON, and the file may also be one JSON \
 array. Without --format, the first other line decides how all others are read.
 
 The file may be UTF-8, or UTF-16 with a byte order mark, with any line ends; name any other --encoding. \
@@ -38,7 +39,7 @@ of a spreadsheet are dropped, except from lines with a tab in a file as ringraft
 a warning names the line; --exact, --tidy and --encoding say what you mean.
 
 Empty lines are skipped. If a key occurs twice, the later line wins. put-batch reads back what `ringraft get-batch` \
-and `ringraft list` print.
+and `ringraft list` print. For a backup, Redis or etcd, use `ringraft import`.
 
 Exit code 1: some keys were not set. Exit code 5: the outcome is unknown for some keys. The messages name the lines \
 and keys.";
@@ -53,8 +54,8 @@ Each line is a key, or a pair as `ringraft put-batch` reads it, whose value is i
 ends at the first `=`.
 
 The command prints `key<TAB>value` in the order in which replies arrive. A pair that does not fit on such a line, \
-for example because of a line break, is printed as a JSON object. With --json every line is an object with key, \
-found and value, and the last line is the summary. `ringraft put-batch` reads both forms.
+for example because of a line break or because the key expires, is printed as a JSON object. With --json every line \
+is an object with key, found, value and perhaps expires_at_ms, and the last line is the summary. `ringraft put-batch` reads both forms.
 
 Exit code 3: some keys do not exist. Exit code 1: some keys could not be read.";
 

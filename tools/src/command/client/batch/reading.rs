@@ -66,7 +66,10 @@ pub(super) fn with_flags(error: TextError) -> anyhow::Error {
         TextError::NotText(_) => anyhow!("{error}; {EXPORT}"),
         TextError::Nul => anyhow!("{error}, or say --encoding utf-16le or utf-16be; {EXPORT}"),
         TextError::Invalid(_) => anyhow!("{error}; if it has no byte order mark, name another --encoding"),
-        TextError::Read(_) | TextError::TooLong | TextError::CtrlZ => error.into(),
+        TextError::TooLong => {
+            anyhow!("{error} If it is from `ringraft list --json`, convert it with `jq -c '.keys[]'`")
+        }
+        TextError::Read(_) | TextError::CtrlZ => error.into(),
     }
 }
 

@@ -5,21 +5,23 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use ringraft_client::tokio::Client;
 use ringraft_client::{ClientError, ExplainedError};
-use ringraft_net::wire::{Consistency, Operation, OperationResult};
+use ringraft_engine::host::restore::head_of;
+use ringraft_net::redis::Value as Reply;
 use ringraft_tools::output;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::input::{Item, Items, line_of};
+use super::input::{EXPIRES_AT_MS, Item, Items, line_of};
 use super::window::ByteWindow;
 use super::{BatchAction, BatchArgs};
+use crate::command::client::stored::{StoredKey, StoredKeys};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client;
 use crate::command::shared::outcome::{CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS};
@@ -34,6 +36,8 @@ struct BatchSummary {
     done: u64,
     /// The number of successful requests whose key did not exist.
     missing: u64,
+    /// The number of successful requests that set a key whose end had passed.
+    expired: u64,
     /// Requests that certainly had no effect.
     failed: u64,
     /// Requests that may have taken effect.
@@ -51,10 +55,21 @@ impl BatchSummary {
     }
 }
 
+/// What the request of a line has done.
+enum LineResult {
+    /// The key is set, or deleted.
+    Changed,
+    /// The end of the line has passed, so its key is absent now.
+    Expired,
+    /// The key to read or delete does not exist.
+    Missing,
+    Found(StoredKey),
+}
+
 /// One line and its answer.
 struct AnsweredLine {
     item: Item,
-    result: Result<OperationResult, ExplainedError>,
+    result: Result<LineResult, ExplainedError>,
     /// The bytes that the request has reserved in the `ByteWindow`, which limits the bytes in flight.
     bytes: usize,
     time: Duration,
@@ -92,6 +107,12 @@ pub(super) fn run(batch: &BatchArgs, work: BatchAction) -> Result<CommandOutcome
     });
     progress.bar.finish_and_clear();
     let summary = progress.summary;
+
+    // What reads the output of `get-batch` from a pipe does not see its exit code.
+    let is_complete = ended.is_ok() && summary.failed + summary.unknown == 0;
+    if matches!(work, BatchAction::Get(_)) && !is_complete && summary.done > 0 {
+        println!("{}", json!({ "error": "not all keys were read" }));
+    }
     print_summary(summary, work, started, batch.target.json);
     if let Err(error) = ended {
         eprintln!("ringraft: {error:#}");
@@ -104,6 +125,8 @@ fn open(path: &Path) -> Result<(Box<dyn Read + Send>, Option<u64>)> {
     if path == Path::new("-") {
         return Ok((Box::new(io::stdin()), None));
     }
+    ensure!(head_of(path).is_none(), "{} is a backup: copy its keys with `ringraft import`", path.display());
+
     let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
     let bytes = file.metadata().ok().filter(std::fs::Metadata::is_file).map(|metadata| metadata.len());
     Ok((Box::new(file), bytes))
@@ -150,7 +173,7 @@ async fn drive(
             break;
         }
         keys.insert(item.key.clone());
-        running.spawn(ask(client.clone(), item, bytes, progress.work, batch.target.timeout()));
+        running.spawn(ask(client.clone(), item, bytes, progress.work));
     }
     while let Some(answered) = running.join_next().await {
         progress.take(answered, &mut keys)?;
@@ -158,18 +181,40 @@ async fn drive(
     ended
 }
 
-async fn ask(client: Client, mut item: Item, bytes: usize, work: BatchAction, timeout: Duration) -> AnsweredLine {
-    let (key, value) = (item.key.clone(), std::mem::take(&mut item.value));
-    let (operation, consistency) = match work {
-        BatchAction::Put => (Operation::Put { key, value }, Consistency::Linearizable),
-        BatchAction::Get(consistency) => (Operation::Get { key }, consistency),
-        BatchAction::Delete => (Operation::Delete { key }, Consistency::Linearizable),
-    };
+async fn ask(client: Client, mut item: Item, bytes: usize, work: BatchAction) -> AnsweredLine {
     let sent = Instant::now();
-    let answer = client.request_within(vec![operation], consistency, Some(timeout)).await;
-    let empty = || ClientError::BadRequest { message: "the server answered without a result".to_owned() };
-    let result = client.explained(answer.and_then(|answer| answer.value.into_iter().next().ok_or_else(empty))).await;
+    let answer = match work {
+        BatchAction::Put => put(&client, &mut item).await,
+        BatchAction::Get(consistency) => {
+            let stored_keys = StoredKeys::new(&client, consistency, 0);
+            stored_keys.get(&item.key).await.map(|(found, _)| found.map_or(LineResult::Missing, LineResult::Found))
+        }
+        BatchAction::Delete => {
+            let deleted = client.delete(item.key.clone()).await;
+            deleted.map(|existed| if existed.value { LineResult::Changed } else { LineResult::Missing })
+        }
+    };
+    let result = client.explained(answer).await;
     AnsweredLine { item, result, bytes, time: sent.elapsed() }
+}
+
+/// Sets the key of a line, and takes its value for that.
+async fn put(client: &Client, item: &mut Item) -> Result<LineResult, ClientError> {
+    let value = std::mem::take(&mut item.value);
+    let Some(end_ms) = item.expires_at_ms else {
+        client.put(item.key.clone(), value).await?;
+        return Ok(LineResult::Changed);
+    };
+
+    // A line whose end has passed is sent too. It removes the key, as it would have done if it had come in time.
+    let answer = client.command(&[b"SET", &item.key, &value, b"PXAT", end_ms.to_string().as_bytes()]).await?;
+    if let Reply::Error(message) = answer.value {
+        return Err(ClientError::BadRequest { message });
+    }
+
+    // The cluster's clock decides. That of this machine only serves the summary.
+    let has_passed = UNIX_EPOCH + Duration::from_millis(end_ms) <= SystemTime::now();
+    Ok(if has_passed { LineResult::Expired } else { LineResult::Changed })
 }
 
 /// The progress display and the running totals.
@@ -188,18 +233,20 @@ impl BatchProgress {
         keys: &mut BTreeSet<Vec<u8>>,
     ) -> Result<()> {
         let AnsweredLine { item, result, bytes, time } = answered.context("a request panicked")?;
-        let value_bytes = if let Ok(OperationResult::Value(Some(value))) = &result { value.len() } else { 0 };
+        let value_bytes = if let Ok(LineResult::Found(stored)) = &result { stored.item.value.len() } else { 0 };
         self.window.give_back(bytes, time, value_bytes);
         keys.remove(&item.key);
         match result {
             Ok(result) => {
                 self.summary.done += 1;
-                self.summary.missing += u64::from(matches!(
-                    result,
-                    OperationResult::Value(None) | OperationResult::Deleted { existed: false }
-                ));
-                if let OperationResult::Value(value) = &result {
-                    self.print(&item.key, value.as_deref())?;
+                match result {
+                    LineResult::Changed => {}
+                    LineResult::Expired => self.summary.expired += 1,
+                    LineResult::Missing => {
+                        self.summary.missing += 1;
+                        self.print(&item.key, None);
+                    }
+                    LineResult::Found(stored) => self.print(&item.key, Some(&stored)),
                 }
             }
             Err(error) => self.fail(&item, &error),
@@ -223,32 +270,41 @@ impl BatchProgress {
         self.summary.done == 0 && self.summary.failed + self.summary.unknown >= REPORTED_MAX
     }
 
-    fn print(&self, key: &[u8], value: Option<&[u8]>) -> Result<()> {
-        let mut line = Vec::new();
-        match value {
-            _ if self.json => {
-                let mut object = json!({ "found": value.is_some() });
-                put_bytes(&mut object, "key", Some(key));
-                put_bytes(&mut object, "value", value);
-                line.extend(object.to_string().into_bytes());
-            }
-            Some(value) => line = line_of(key, Some(value)),
-            None => return Ok(()),
+    /// Prints what `get-batch` has `found` under a key.
+    fn print(&self, key: &[u8], found: Option<&StoredKey>) {
+        if !matches!(self.work, BatchAction::Get(_)) {
+            return;
         }
+        let value = found.map(|stored| &stored.item.value[..]);
+        let expires_at_ms = found.and_then(|stored| stored.expires_at_ms);
+
+        let mut line = if self.json {
+            let mut object = json!({ "found": found.is_some() });
+            put_bytes(&mut object, "key", Some(key));
+            put_bytes(&mut object, "value", value);
+            if let Some(expires_at_ms) = expires_at_ms {
+                object[EXPIRES_AT_MS] = json!(expires_at_ms);
+            }
+            object.to_string().into_bytes()
+        } else if found.is_some() {
+            line_of(key, value, expires_at_ms)
+        } else {
+            return;
+        };
         line.push(b'\n');
         // A write error may end the command, so handle it outside of `suspend`.
         output::checked(self.bar.suspend(|| io::stdout().lock().write_all(&line)));
-        Ok(())
     }
 }
 
 fn print_summary(summary: BatchSummary, work: BatchAction, started: Instant, as_json: bool) {
-    let BatchSummary { done, missing, failed, unknown } = summary;
+    let BatchSummary { done, missing, expired, failed, unknown } = summary;
     let seconds = started.elapsed().as_secs_f64();
     let rate = (done as f64 / seconds.max(1e-9)).round();
     if as_json {
         let object: Value = json!({
-            "done": done, "missing": missing, "failed": failed, "unknown": unknown, "seconds": seconds, "per_second": rate,
+            "done": done, "missing": missing, "expired": expired, "failed": failed, "unknown": unknown,
+            "seconds": seconds, "per_second": rate,
         });
         println!("{object}");
         return;
@@ -259,9 +315,10 @@ fn print_summary(summary: BatchSummary, work: BatchAction, started: Instant, as_
         BatchAction::Delete => ("deleted", format!(", {missing} of them did not exist")),
     };
     let absent = if missing > 0 { absent } else { String::new() };
+    let expired = if expired > 0 { format!(", {expired} of them had expired") } else { String::new() };
     let failed = if failed > 0 { format!(", {failed} failed") } else { String::new() };
     let unknown = if unknown > 0 { format!(", {unknown} of unknown outcome") } else { String::new() };
-    eprintln!("{done} {verb}{absent}{failed}{unknown} in {seconds:.1} s, {rate} per second");
+    eprintln!("{done} {verb}{absent}{expired}{failed}{unknown} in {seconds:.1} s, {rate} per second");
 }
 
 #[cfg(test)]

@@ -16,8 +16,10 @@ use super::line::{self, ShellCommand};
 use crate::command::admin::change::{refused, shard_addresses};
 use crate::command::admin::settle::settled_status;
 use crate::command::admin::status::{self as status_command, Roster, ViewArgs};
+use crate::command::client::get;
 use crate::command::client::list::{self, Listing};
-use crate::command::shared::bytes::put_bytes;
+use crate::command::client::stored::StoredKeys;
+use crate::command::shared::bytes::escaped;
 use crate::command::shared::client::{self, ClusterArgs, OperationAnswer};
 use crate::command::shared::outcome::{
     CommandOutcome, FAILURE, NOT_FOUND, OUTCOME_UNKNOWN, SUCCESS, is_outcome_unknown,
@@ -155,13 +157,9 @@ impl<'a> ShellSession<'a> {
     }
 
     fn list(&self, prefix: Option<String>) -> Result<CommandOutcome> {
-        let (items, more) = self.runtime.block_on(list::fetch(&self.client, &Listing::of_prefix(prefix)))?;
-        if self.target.json {
-            self.print(|| list::document(&items, more, false), "");
-            return Ok(SUCCESS);
-        }
-        list::print_lines(&items, false);
-        if more {
+        let listing = Listing::of_prefix(prefix);
+        let last_before_more = self.runtime.block_on(list::print(&self.client, &listing, self.target.json))?;
+        if last_before_more.is_some() && !self.target.json {
             eprintln!("ringraft: there are more keys; give a longer prefix, or use `ringraft list --limit 0`");
         }
         Ok(SUCCESS)
@@ -190,16 +188,15 @@ impl<'a> ShellSession<'a> {
     }
 
     fn get(&self, key: &str) -> Result<CommandOutcome> {
-        let answer = self.ask(Operation::Get { key: key.as_bytes().to_vec() })?;
-        let OperationResult::Value(value) = &answer.result else { return Err(answer.unexpected()) };
-        let text = value.as_deref().map_or_else(|| "not found".into(), String::from_utf8_lossy);
-        let object = || {
-            let mut object = json!({ "key": key, "found": value.is_some() });
-            put_bytes(&mut object, "value", value.as_deref());
-            answer.with_position(object)
-        };
-        self.print(object, &text);
-        Ok(if value.is_some() { SUCCESS } else { NOT_FOUND })
+        let stored_keys = StoredKeys::new(&self.client, Consistency::Linearizable, 0);
+        let (found, position) = self
+            .runtime
+            .block_on(async { client::explained(&self.client, stored_keys.get(key.as_bytes()).await).await })?;
+
+        let text =
+            found.as_ref().map_or_else(|| "not found".into(), |stored| String::from_utf8_lossy(&stored.item.value));
+        self.print(|| get::object(key, found.as_ref(), position), &text);
+        Ok(if found.is_some() { SUCCESS } else { NOT_FOUND })
     }
 
     fn change(&self, request: &AdminRequest) -> Result<CommandOutcome> {
@@ -221,14 +218,4 @@ impl<'a> ShellSession<'a> {
         self.print(|| json!({ "complete": true }), "done");
         Ok(SUCCESS)
     }
-}
-
-/// Writes control characters as JSON does, so that a terminal shows them and does not obey them.
-fn escaped(text: &str) -> String {
-    let shown = |character: char| match character {
-        '\n' | '\r' | '\t' => character.escape_default().to_string(),
-        _ if character.is_control() => format!("\\u{:04x}", u32::from(character)),
-        _ => character.to_string(),
-    };
-    text.chars().map(shown).collect()
 }

@@ -90,13 +90,13 @@ fn what_is_exported_is_imported_whatever_the_bytes_are() {
         for first in (0..pairs.len()).step_by(997) {
             let pairs = &pairs[first..(first + 997).min(pairs.len())];
             let file: Vec<u8> =
-                pairs.iter().flat_map(|(key, value)| [write(key, Some(value)), vec![b'\n']].concat()).collect();
+                pairs.iter().flat_map(|(key, value)| [write(key, Some(value), None), vec![b'\n']].concat()).collect();
             let read: Vec<Item> = items(&file[..], Form::Auto, true).map(|item| item.unwrap()).collect();
             assert!(read.iter().map(|item| (&item.key, &item.value)).eq(pairs.iter().copied()), "from {first}");
             let read = items(&file[..], Form::Tsv, false).map(|item| item.unwrap().key);
             assert!(read.eq(pairs.iter().map(|(key, _)| (*key).clone())), "keys from {first}");
         }
-        let file: Vec<u8> = keys.iter().flat_map(|key| [write(key, None), vec![b'\n']].concat()).collect();
+        let file: Vec<u8> = keys.iter().flat_map(|key| [write(key, None, None), vec![b'\n']].concat()).collect();
         assert!(items(&file[..], Form::Auto, false).map(|item| item.unwrap().key).eq(keys.iter().cloned()));
     }
 }
@@ -110,6 +110,44 @@ fn what_a_batch_prints_with_json_is_read_without_its_summary() {
 }
 
 #[test]
+fn what_list_and_get_print_with_json_is_read_with_its_ends() {
+    let file = r#"{"keys":[{"key":"a","value":"1","version":7},{"expires_at_ms":1800000000000,"key":"b","value":"2","version":8}],"more":false}
+{"expires_at_ms":1800000000001,"found":true,"key":"c","position":{"group":0,"index":1,"position":0},"value":"3","version":9}
+{"expires_at_ms":null,"key":"d","value":"4"}"#;
+    let ends: Vec<_> = items(file.as_bytes(), Form::Auto, true).map(|item| item.unwrap().expires_at_ms).collect();
+    assert_eq!(ends, [None, Some(1_800_000_000_000), Some(1_800_000_000_001), None]);
+    assert_eq!(keys(file, Form::Auto), ["a", "b", "c", "d"]);
+}
+
+#[test]
+fn an_object_that_would_be_misread_is_refused_with_the_remedy() {
+    for (text, says) in [
+        (r#"[{"key":"port","flags":0,"value":"ODA4MA=="}]"#, "@base64d"),
+        (r#"{"key":"YQ==","create_revision":2,"version":1,"value":"MQ=="}"#, "ringraft import etcd://"),
+        (r#"{"header":{},"kvs":[],"count":0}"#, "ringraft import etcd://"),
+        (r#"{"key":"a","value":"1","ttl":1}"#, "unknown member `ttl`"),
+        (r#"{"key":"a","value":"1","expireAt":1}"#, "as `expires_at_ms`"),
+        (r#"{"key":"a","value":"1","type":"string"}"#, "ringraft import redis://"),
+        (r#"{"keys":[{"key":"a","value":"1","owner":"ada"}],"more":false}"#, "unknown member `owner`"),
+        (r#"{"key":"a","value":"1","expires_at_ms":1800000000}"#, "invalid `expires_at_ms` 1800000000: expected"),
+        (r#"{"key":"a","value":"1","expires_at_ms":"1800000000000"}"#, "invalid `expires_at_ms`"),
+        (r#"{"key":"a","value":"1","expires_at_ms":-1}"#, "invalid `expires_at_ms`"),
+        (r#"{"key":"a","value":"1","expires_at_ms":1800000000000,"expires_at_ms":null}"#, "duplicate field"),
+        (r#"{"error":"the list is not complete"}"#, "has failed, so keys are missing"),
+        (r#"{"done":2,"failed":1,"missing":0}"#, "could not read 1 key(s)"),
+    ] {
+        let said = read(text.as_bytes(), "").0;
+        assert!(said.starts_with("line 1: ") && said.contains(says), "{text}: {said}");
+    }
+}
+
+#[test]
+fn only_the_members_that_change_a_key_matter_where_keys_are_read() {
+    assert_eq!(keys(r#"{"key":"a","flags":0,"owner":"ada"}"#, Form::Auto), ["a"]);
+    assert!(items(&br#"{"key":"YQ==","mod_revision":2}"#[..], Form::Auto, false).next().unwrap().is_err());
+}
+
+#[test]
 fn what_is_malformed_names_its_line() {
     for (text, form, says) in [
         ("a=1\nb\n", Form::Auto, "line 2: there is no `=`"),
@@ -119,7 +157,7 @@ fn what_is_malformed_names_its_line() {
         ("{\"key\":7,\"value\":\"\"}\n", Form::Auto, "expected a string in `key`"),
         ("{\"key_hex\":\"6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
         ("{\"key_hex\":\"+6\",\"value\":\"\"}\n", Form::Auto, "`key_hex` is not hexadecimal"),
-        ("{\"keys\":[],\"more\":false}\n", Form::Auto, "without --json"),
+        ("{\"keys\":[{\"key\":\"a\"}],\"more\":false}\n", Form::Auto, "key 1 of the list: there is no `value`"),
         ("{\"value\":\"a\"}\n", Form::Auto, "there is no `key`"),
         ("{\"key\":\"a\",\"value\":\"1\",\"key\":\"b\"}\n", Form::Auto, "line 1: duplicate field `key`"),
         ("[{\"key\":\"a\",\"value\":\"1\",\"value\":\"2\"}]\n", Form::Auto, "duplicate field `value`"),
@@ -296,12 +334,25 @@ proptest! {
     #[test]
     fn an_export_comes_back_exactly(pairs in prop::collection::vec((tricky(1..4), tricky(0..4)), 1..4)) {
         for (has_values, with_values) in [(true, true), (true, false), (false, false)] {
-            let lines = pairs.iter().map(|(key, value)| [line_of(key, has_values.then_some(value)), vec![b'\n']].concat());
+            let lines = pairs.iter().map(|(key, value)| [line_of(key, has_values.then_some(value), None), vec![b'\n']].concat());
             let file = lines.collect::<Vec<_>>().concat();
             let read = items(&file[..], Form::Auto, with_values).map(|item| item.map(|item| (item.key, item.value)).unwrap());
             let expected = pairs.iter().map(|(key, value)| (key.clone(), if with_values { value.clone() } else { Vec::new() }));
             prop_assert_eq!(read.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
         }
+    }
+
+    #[test]
+    fn an_end_comes_back_exactly(key in tricky(1..4), value in tricky(0..4), end_ms in 100_000_000_000..=i64::MAX as u64) {
+        let file = [b"first\tline\n", &line_of(&key, Some(&value), Some(end_ms))[..]].concat();
+        let read = items(&file[..], Form::Auto, true).last().unwrap().unwrap();
+        prop_assert_eq!(read, Item { line: 2, key, value, expires_at_ms: Some(end_ms) });
+    }
+
+    #[test]
+    fn no_further_member_is_ignored(name in "[a-zA-Z_]{0,4}", member in "null|0|true|\"x\"|\\[\\]") {
+        let file = format!(r#"{{"key":"a","value":"1","{name}":{member}}}"#);
+        prop_assert!(items(file.as_bytes(), Form::Auto, true).next().unwrap().is_err());
     }
 
     #[test]

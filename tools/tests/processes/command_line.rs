@@ -113,7 +113,8 @@ fn client_commands(dir: &str) {
 fn names_that_people_type(dir: &str) {
     assert_eq!(expect(0, &["version"]), expect(0, &["--version"]));
     assert_eq!(expect(0, &["set", "--dir", dir, "user:1", "ada", "--ttl", "1h"]), "OK\n");
-    assert_eq!(expect(0, &["list", "--dir", dir, "user:"]), "user:1\tada\n");
+    let listed: Value = serde_json::from_str(&expect(0, &["list", "--dir", dir, "user:"])).expect("one JSON line");
+    assert!(listed["key"] == "user:1" && listed["value"] == "ada" && listed["expires_at_ms"].is_u64(), "{listed}");
     assert_eq!(expect(0, &["del", "--dir", dir, "user:1"]), "OK\n");
     let mut shell = Command::new(binary());
     shell.args(["shell", "--dir", dir]).stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -152,7 +152,7 @@ fn report_users(users: &RestoredUsers) {
     match users {
         RestoredUsers::Absent => {}
         RestoredUsers::Dropped => {
-            eprintln!("ringraft: the users and roles were left out, because only TLS identifies users")
+            eprintln!("ringraft: the users and roles were left out, because only TLS identifies users");
         }
         RestoredUsers::Kept(text) => match Document::decode(text) {
             Ok(Document { users, roles, enforced, .. }) => eprintln!(

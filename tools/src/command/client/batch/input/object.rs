@@ -129,7 +129,10 @@ fn bytes_of(object: &Value, name: &str) -> Result<Option<Vec<u8>>> {
 }
 
 fn end_of(member: &Value) -> Result<Option<u64>> {
-    match member.as_u64() {
+    // A table with gaps in this column, such as one of pandas, writes 1800000000000.0.
+    let with_point = member.as_f64().filter(|number| number.fract() == 0.0).map(|number| number as u64);
+
+    match member.as_u64().or(with_point) {
         None if member.is_null() => Ok(None),
         Some(end_ms @ END_MS_MIN..=END_MS_MAX) => Ok(Some(end_ms)),
         _ => bail!(

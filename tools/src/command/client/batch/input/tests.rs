@@ -112,7 +112,7 @@ fn what_a_batch_prints_with_json_is_read_without_its_summary() {
 #[test]
 fn what_list_and_get_print_with_json_is_read_with_its_ends() {
     let file = r#"{"keys":[{"key":"a","value":"1","version":7},{"expires_at_ms":1800000000000,"key":"b","value":"2","version":8}],"more":false}
-{"expires_at_ms":1800000000001,"found":true,"key":"c","position":{"group":0,"index":1,"position":0},"value":"3","version":9}
+{"expires_at_ms":1800000000001.0,"found":true,"key":"c","position":{"group":0,"index":1,"position":0},"value":"3","version":9}
 {"expires_at_ms":null,"key":"d","value":"4"}"#;
     let ends: Vec<_> = items(file.as_bytes(), Form::Auto, true).map(|item| item.unwrap().expires_at_ms).collect();
     assert_eq!(ends, [None, Some(1_800_000_000_000), Some(1_800_000_000_001), None]);

@@ -121,7 +121,9 @@ fn names_that_people_type(dir: &str) {
     let mut shell = shell.spawn().expect("the binary runs");
     let lines = b"put user:2 'ben b' --ttl 1h\nlist user:\ndel user:2\nput brief v --ttl 1ms\n";
     shell.stdin.take().expect("a pipe").write_all(lines).expect("the shell reads");
-    assert_eq!(text(&shell.wait_with_output().expect("it ends")), "OK\nuser:2\tben b\nOK\nOK\n");
+    let said = text(&shell.wait_with_output().expect("it ends"));
+    let ["OK", listed, "OK", "OK"] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };
+    assert!(listed.ends_with(r#""key":"user:2","value":"ben b"}"#), "{listed}");
     let is_gone = || (ringraft(&["get", "--dir", dir, "brief"]).status.code() == Some(3)).then_some(());
     assert!(eventually(TIMEOUT, is_gone).is_some(), "the key expires");
 }

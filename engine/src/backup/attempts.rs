@@ -64,7 +64,7 @@ impl Attempts {
                 now_us < until_us
             }
             Setback::Busy(_) => now_us < *self.busy_until_us.get_or_insert(now_us + BUSY_US_MAX),
-            Setback::Moved(_) => {
+            Setback::Moved(_) | Setback::Late(_) => {
                 self.hold_ms = (2 * self.hold_ms).min(HOLD_MS_MAX);
                 self.count_pause()
             }

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::wire::{AdminReply, AdminRequest, BackupSource, BackupStep, GroupIndex};
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, BackupSource, BackupStep, GroupIndex};
 
 use super::sources::{Leader, Sources};
 use super::{GroupFile, Replies, Round, Setback, ShardId, problem_of, rules};
@@ -228,8 +228,10 @@ impl Cut {
     /// Takes the reports of the sources on their snapshots.
     fn note_files(&mut self, replies: Replies, now_us: u64) -> Result<(), Setback> {
         for (shard, outcome) in replies {
-            let Ok(AdminReply::BackupFiles { finished, written_bytes }) = outcome else {
-                return Err(Setback::Source(shard, problem_of(outcome)));
+            let (finished, written_bytes) = match outcome {
+                Ok(AdminReply::BackupFiles { finished, written_bytes }) => (finished, written_bytes),
+                Ok(AdminReply::Refused { code: AdminRefusal::TimedOut, .. }) => return Err(Setback::Late(shard)),
+                other => return Err(Setback::Source(shard, problem_of(other))),
             };
             for file in finished {
                 if let Some(part) = self.parts.get_mut(file.group as usize).filter(|part| part.source == shard) {

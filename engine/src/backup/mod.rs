@@ -97,6 +97,9 @@ pub enum Setback {
     /// This group has not stayed at one index during the pause.
     #[error("group {0} did not stand still, because its leader has changed or is slow")]
     Moved(u32),
+    /// The writes went on before this shard had heard of the cut.
+    #[error("the pause had ended before {0} began its snapshots")]
+    Late(ShardId),
     /// A shard could not take or send its snapshots.
     #[error("{0}: {1}")]
     Source(ShardId, String),

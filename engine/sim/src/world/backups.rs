@@ -214,11 +214,13 @@ impl World {
             }
             Delivery::Bytes(bytes) => {
                 link.conversation.incoming().extend(&bytes);
-                link.poll()
+                let polled = link.poll();
+                self.space_again(id, Side::Acceptor)?;
+                polled
             }
             Delivery::End => Err(String::from("the connection is closed")),
         };
-        let Some(outcome) = polled.transpose() else { return Ok(()) };
+        let (Some(outcome), Some(link)) = (polled.transpose(), self.backups.links.get_mut(&id)) else { return Ok(()) };
 
         let (shard, was_awaited) = (link.shard, std::mem::take(&mut link.is_awaited));
         if outcome.is_err() {

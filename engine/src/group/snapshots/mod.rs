@@ -169,13 +169,13 @@ impl Snapshots {
     }
 
     /// The number of snapshot files, including unfinished ones, and their estimated total bytes. A file without a mark
-    /// is assumed to have `state_bytes`, unless it is parked: it then has only what is written.
+    /// is assumed to have `state_bytes`, unless it is parked: it then has what is written, or does not exist yet.
     pub(crate) fn files(&self, state_bytes: u64, storage: &Storage) -> (usize, u64) {
         let marks = storage.wal.snapshot_marks(self.catalog.group.0);
         let bytes =
             |index: Index| marks.iter().find(|mark| mark.index == index).map_or(state_bytes, |mark| mark.file_bytes);
 
-        let taken_bytes = self.taker.parked_bytes().or(self.taker.index().map(bytes));
+        let taken_bytes = self.taker.parked_bytes().or(self.taker.index().map(bytes)).filter(|bytes| *bytes > 0);
         let others = self.catalog.files.iter().copied().chain(self.receiver.index());
         let sizes = others.map(bytes).chain(taken_bytes);
         (sizes.clone().count(), sizes.sum())

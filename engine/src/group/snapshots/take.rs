@@ -46,6 +46,8 @@ struct Taking {
     stage: TakeStage,
     /// `Some` while the snapshot waits for its turn: the ticks in a row for which the disk has had no space for it.
     parked: Option<u32>,
+    /// While it is parked, it writes nothing until it has this many bytes of old values.
+    rest_bytes: usize,
     /// The growth of the log that this snapshot covers.
     growth: LogGrowth,
 }
@@ -63,12 +65,12 @@ enum TakeStage {
 }
 
 impl Taking {
-    /// Whether the snapshot is parked, and its old values do not fill a slice. A slice would then copy other keys too.
+    /// Whether the snapshot is parked, and has too few old values for a slice, which would copy other keys too.
     fn rests(&self, machine: &StateMachine) -> bool {
         self.parked.is_some()
             && self.stage == TakeStage::Copying
             && self.writer.is_some()
-            && (machine.snapshot_pending_bytes() as u64) < SLICE_BYTES
+            && machine.snapshot_pending_bytes() < self.rest_bytes
     }
 
     /// The most bytes of old values that the snapshot may keep. All parked ones together get as much as one that runs.
@@ -135,6 +137,8 @@ pub(super) struct SnapshotTaker {
     taking: Option<Taking>,
     /// The index of the last snapshot that has failed, and the reason.
     failure: Option<(Index, String)>,
+    /// The operations that still finish the files of snapshots which were discarded.
+    finishing: Vec<Ticket>,
 }
 
 impl SnapshotTaker {
@@ -166,6 +170,12 @@ impl SnapshotTaker {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_>,
     ) {
+        // Parked snapshots come first. Otherwise groups that fall due again and again could starve a backup.
+        let can_wait = !catalog.wanted && !port.background.is_pressed && !port.background.is_log_overdue;
+        if port.budget.parked > 0 && can_wait {
+            return;
+        }
+
         if port.budget.taking.is_none() && self.taking.is_none() {
             self.begin(catalog, core, state, port);
             self.take_turn(catalog, port);
@@ -189,8 +199,14 @@ impl SnapshotTaker {
 
     /// Gives a parked snapshot its turn if it can have it, or ends it if no backup can use it any more.
     pub(super) fn tick_parked(&mut self, catalog: &mut Catalog, state: &mut AppliedState, port: &mut SnapshotPort<'_>) {
+        if self.parked_bytes().is_some() {
+            self.bound_pre_images(catalog, &mut state.machine, port); // one that rests gets no turns
+        }
         let Some(Taking { name, parked: Some(crowded_ticks), .. }) = &mut self.taking else { return };
-        *crowded_ticks = if port.budget.is_crowded { *crowded_ticks + 1 } else { 0 };
+
+        // A snapshot that has its turn frees the space of an older one when it is done.
+        let is_stuck = port.budget.is_crowded && port.budget.taking.is_none();
+        *crowded_ticks = if is_stuck { *crowded_ticks + 1 } else { 0 };
 
         if !port.budget.pins.has(*name) {
             self.put_off(catalog, state, port);
@@ -245,6 +261,7 @@ impl SnapshotTaker {
             offset: 0,
             stage: TakeStage::Copying,
             parked: Some(0),
+            rest_bytes: SLICE_BYTES as usize,
             growth: std::mem::take(&mut state.since_snapshot),
         });
         catalog.on_begun();
@@ -287,8 +304,11 @@ impl SnapshotTaker {
 
     /// Aborts the snapshot if an old value could not be kept for it.
     fn bound_pre_images(&mut self, catalog: &mut Catalog, machine: &mut StateMachine, port: &mut SnapshotPort<'_>) {
-        let Some(taking) = &self.taking else { return };
-        if !machine.bound_pre_images(taking.old_value_bytes_max(port)) {
+        let Some(taking) = &mut self.taking else { return };
+        let bytes_max = taking.old_value_bytes_max(port);
+        taking.rest_bytes = (bytes_max / 4).clamp(1, SLICE_BYTES as usize);
+
+        if !machine.bound_pre_images(bytes_max) {
             catalog.wanted = true;
             let why = "keys change faster than it is written, and the memory has no space for their old values";
             self.fail(why, catalog, machine, port);
@@ -327,6 +347,14 @@ impl SnapshotTaker {
         machine: &mut StateMachine,
         port: &mut SnapshotPort<'_>,
     ) {
+        // The file has got its final name after all. No mark names it, so the catalog will remove it.
+        if let Some(at) = self.finishing.iter().position(|ticket| *ticket == done.ticket) {
+            self.finishing.swap_remove(at);
+            if done.result.is_ok() && !catalog.files.contains(&done.snapshot.index) {
+                catalog.files.push(done.snapshot.index);
+            }
+        }
+
         let awaited = [TakeStage::Writing(done.ticket), TakeStage::Finishing(done.ticket)];
         let Some(taking) = self.taking.as_mut().filter(|taking| awaited.contains(&taking.stage)) else {
             return; // the snapshot was aborted
@@ -394,6 +422,9 @@ impl SnapshotTaker {
         machine.abort_snapshot();
         taking.leave(port.budget);
 
+        if let TakeStage::Finishing(ticket) = taking.stage {
+            self.finishing.push(ticket);
+        }
         let has_part = match taking.stage {
             TakeStage::Copying => taking.offset > 0,
             TakeStage::Writing(_) | TakeStage::Finishing(_) => true,

@@ -24,7 +24,7 @@ pub(super) struct PinnedSnapshots {
     by_group: BTreeMap<u32, Pinned>,
     /// The ticks since they were pinned.
     ticks: u32,
-    failure: Option<String>,
+    failure: Option<(AdminRefusal, String)>,
 }
 
 impl PinnedSnapshots {
@@ -39,17 +39,21 @@ impl PinnedSnapshots {
             pins.unfinished(GroupId(**group)).is_some_and(|other| other != pinned.index)
         };
         if let Some((group, _)) = own.by_group.iter().find(is_taken) {
-            own.fail(format!("it is taking a snapshot of group {group} for another backup"));
+            own.fail(AdminRefusal::Failed, format!("it is taking a snapshot of group {group} for another backup"));
             return own;
         }
 
+        let mut is_overtaken = false;
         for (group, pinned) in &own.by_group {
             if let Some(replica) = shard.groups.get_mut(GroupId(*group)) {
+                is_overtaken |= replica.state.last_applied() > pinned.index;
                 replica.take_snapshot_at(pinned.index, shard.io);
             }
         }
+
+        // A replica that is beyond its entry has done nothing wrong: the hold was too short.
         if let Err(why) = own.follow(shard) {
-            own.fail(why);
+            own.fail(if is_overtaken { AdminRefusal::TimedOut } else { AdminRefusal::Failed }, why);
         }
         own
     }
@@ -58,10 +62,13 @@ impl PinnedSnapshots {
     pub(super) fn tick(&mut self, is_sound: bool, shard: &ShardPort<'_>) {
         self.ticks = self.ticks.saturating_add(1);
         if !is_sound && self.by_group.values().any(|pinned| pinned.file_bytes.is_none()) {
-            self.fail(String::from("its disk is stalled, its log is being repaired, or it is stopping"));
+            self.fail(
+                AdminRefusal::Failed,
+                String::from("its disk is stalled, its log is being repaired, or it is stopping"),
+            );
         }
         if let Err(why) = self.follow(shard) {
-            self.fail(why);
+            self.fail(AdminRefusal::Failed, why);
         }
     }
 
@@ -81,15 +88,15 @@ impl PinnedSnapshots {
         Ok(())
     }
 
-    fn fail(&mut self, why: String) {
+    fn fail(&mut self, code: AdminRefusal, why: String) {
         self.by_group.clear();
-        self.failure = Some(why);
+        self.failure = Some((code, why));
     }
 
     /// The reply that says how far the snapshots are.
     pub(super) fn reply(&self, io: &Io) -> AdminReply {
-        if let Some(why) = &self.failure {
-            return AdminReply::Refused { code: AdminRefusal::Failed, message: why.clone() };
+        if let Some((code, why)) = &self.failure {
+            return AdminReply::Refused { code: *code, message: why.clone() };
         }
 
         let file =

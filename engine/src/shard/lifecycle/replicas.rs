@@ -130,13 +130,20 @@ impl Replicas {
         if shard.groups.get(id).is_some() {
             return Err(ReplicaError::Exists(group));
         }
-        if self.dropped.iter().any(|dropped| dropped.group == id) {
+
+        // A backup may keep a file of the earlier replica for long. The new replica takes it over, and removes it later.
+        let is_pinned = |index: &u64| shard.io.snapshots.pins.has(SnapshotName { group, index: *index });
+        let is_durable = |dropped: &Dropped| dropped.sequence <= shard.io.storage.wal.durable_sequence();
+        let earlier = self.dropped.iter().position(|dropped| dropped.group == id);
+        if earlier.is_some_and(|at| !is_durable(&self.dropped[at]) || !self.dropped[at].files.iter().all(is_pinned)) {
             return Err(ReplicaError::Busy(group));
         }
+
         let before = floor(shard.io.storage.wal.beginning(group));
         let beginning = Beginning { held: true, term: before.term, index: before.index, is_first: false };
         let sequence = begin_anew(group, beginning, &mut shard.io.storage)?;
-        start_empty(id, sequence, shard);
+        let files = earlier.map_or_else(Vec::new, |at| self.dropped.remove(at).files);
+        start_empty(id, sequence, files, shard);
         Ok(())
     }
 
@@ -203,11 +210,11 @@ impl Replicas {
     }
 }
 
-/// Starts a replica whose log has begun anew in the WAL batch `sequence`.
-pub(in crate::shard) fn start_empty(id: GroupId, sequence: u64, shard: &mut ShardPort<'_>) {
+/// Starts a replica whose log has begun anew in the WAL batch `sequence`. It inherits the snapshot `files`.
+pub(in crate::shard) fn start_empty(id: GroupId, sequence: u64, files: Vec<u64>, shard: &mut ShardPort<'_>) {
     let (wal, mut found) = (&shard.io.storage.wal, RecoveredGroup::default());
     (found.hard_state, found.beginning) = (wal.hard_state(id.0), wal.beginning(id.0));
-    match make_group(shard.settings, id, &found, None, Vec::new()) {
+    match make_group(shard.settings, id, &found, None, files) {
         Ok(mut made) => {
             made.replication.start(sequence, shard.groups.ticks_since(shard.settings.consensus.heartbeat_ticks));
             shard.groups.insert(made);

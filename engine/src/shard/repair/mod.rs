@@ -253,7 +253,7 @@ impl Repair {
             self.is_log_new = false;
             for group in std::mem::take(&mut self.lost) {
                 if shard.io.storage.wal.beginning(group.0).is_some_and(|beginning| beginning.held) {
-                    replicas::start_empty(group, shard.io.storage.wal.accepted_sequence(), shard);
+                    replicas::start_empty(group, shard.io.storage.wal.accepted_sequence(), Vec::new(), shard);
                 }
             }
             true

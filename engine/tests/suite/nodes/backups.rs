@@ -112,7 +112,8 @@ fn a_hold_ends_by_itself_and_the_backup_notices_that() {
         let acknowledged = cluster.acknowledged.len();
         cluster.write(2);
         assert_eq!(cluster.acknowledged.len(), acknowledged + GROUPS as usize);
-        assert!(finish(&mut cluster, cut).is_err(), "after {rounds} rounds");
+        let outcome = finish(&mut cluster, cut);
+        assert!(matches!(outcome, Err(Setback::Late(_) | Setback::Moved(_))), "after {rounds} rounds: {outcome:?}");
     }
 }
 
@@ -143,6 +144,21 @@ fn a_pinned_snapshot_outlasts_its_replica() {
     cluster.rest();
     cluster.tick(10);
     assert!((0..).zip(&files).any(|(group, file)| !cluster.node(file.source.node).held().contains(&group)));
+    assert_eq!(states_in(&mut cluster, &files), before);
+}
+
+#[test]
+fn a_pinned_snapshot_does_not_keep_its_group_from_coming_back() {
+    let mut cluster = cluster(3);
+    let before = states_of_leaders(&mut cluster);
+    let cut = begin(&mut cluster, 0);
+    let files = finish(&mut cluster, cut).unwrap();
+
+    grow(&mut cluster, &[4]);
+    cluster.rest();
+    assert!((0..).zip(&files).any(|(group, file)| !cluster.node(file.source.node).held().contains(&group)));
+    cluster.change(&AdminRequest::RemoveNode { node: 4 });
+    cluster.rest();
     assert_eq!(states_in(&mut cluster, &files), before);
 }
 

@@ -36,7 +36,7 @@ pub(super) fn describe(cluster: ClusterId, topology: &Topology, endpoints: &[Str
         }
     }
 
-    // A node of 0.1.4 shows no status to a user who may only make backups.
+    // The data matters more than its description. A command that speaks TLS takes the cluster for a secured one.
     eprintln!(
         "ringraft: warning: the backup does not record the replication factor, because no node shows it: {problem}"
     );

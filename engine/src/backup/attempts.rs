@@ -22,7 +22,7 @@ const BUSY_US_MAX: u64 = 1_800_000_000;
 #[derive(Debug)]
 pub struct Attempts {
     /// How long a group may be without a leader.
-    patience_us: u64,
+    leader_timeout_us: u64,
     /// When the backup gives up if a group is still not ready, and if other backups are still in its way.
     not_ready_until_us: Option<u64>,
     busy_until_us: Option<u64>,
@@ -32,11 +32,11 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    /// A backup that waits up to `patience_us` for a group to have a leader.
+    /// A backup that waits up to `leader_timeout_us` for a group to have a leader.
     #[must_use]
-    pub fn new(patience_us: u64) -> Self {
+    pub fn new(leader_timeout_us: u64) -> Self {
         Self {
-            patience_us,
+            leader_timeout_us,
             not_ready_until_us: None,
             busy_until_us: None,
             pauses: 0,
@@ -59,7 +59,7 @@ impl Attempts {
             // Wrong credentials do not get better. But the only node may be restarting after it has failed.
             Setback::Unserved(_) if self.pauses == 0 => false,
             Setback::Unserved(_) | Setback::NotReady(_) => {
-                let until_us = not_ready_until_us.unwrap_or(now_us.saturating_add(self.patience_us));
+                let until_us = not_ready_until_us.unwrap_or(now_us.saturating_add(self.leader_timeout_us));
                 self.not_ready_until_us = Some(until_us);
                 now_us < until_us
             }

@@ -21,11 +21,11 @@ use super::progress::Progress;
 /// The most shards that send at once. It bounds the memory.
 const SHARDS_MAX: usize = 8;
 
-/// Copies all groups into `out`, as they were at one moment. `patience` is how long a group may be without a leader.
+/// Copies all groups into `out`, as they were at one moment. `leader_timeout` is how long a group may be without a leader.
 /// Returns for how long the cluster has held its writes.
 pub(super) fn copy_groups(
     mut topology: Topology,
-    patience: Duration,
+    leader_timeout: Duration,
     out: &mut BackupOutput,
     progress: &Progress,
 ) -> Result<Duration> {
@@ -34,7 +34,7 @@ pub(super) fn copy_groups(
     let first_begins = out.checkpoint();
     let mut copies = Copies { out, progress, width, started: Instant::now(), paused: Duration::ZERO };
 
-    let mut attempts = Attempts::new(patience.as_micros() as u64);
+    let mut attempts = Attempts::new(leader_timeout.as_micros() as u64);
     let mut last_setback = None;
     loop {
         let Err(error) = copies.attempt(&attempts, &topology) else { return Ok(copies.paused) };

@@ -18,8 +18,9 @@ fn start_etcd(lab: &mut Lab) -> u16 {
     let peer = format!("http://127.0.0.1:{}", port + 2);
     let peers =
         format!("--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --initial-cluster default={peer}");
-    let others = "--cert-file server.crt --key-file server.key --bcrypt-cost 4 --max-request-bytes 8000000";
-    lab.start(&format!("etcd {urls} {peers} {others}"), port);
+    let others = "--cert-file server.crt --key-file server.key --bcrypt-cost 4";
+    let limits = "--max-request-bytes 8000000 --max-txn-ops 4000";
+    lab.start(&format!("etcd {urls} {peers} {others} {limits}"), port);
 
     eventually(TIMEOUT, || etcdctl(lab, port, "put ready yes").contains("OK").then_some(())).expect("etcd serves");
     port
@@ -97,4 +98,18 @@ fn all_pages_are_of_one_revision_until_that_is_compacted() {
     etcdctl(&lab, port, "compact 4");
     let error = late.next_page().unwrap_err().to_string();
     assert!(error.contains("has compacted the revision"), "{error}");
+}
+
+#[test]
+#[ignore = "needs etcd and etcdctl"]
+fn pages_of_small_keys_stop_growing() {
+    let (_place, mut lab) = (place(), Lab::new());
+    let port = start_etcd(&mut lab);
+    let puts: String = (0..4_000).map(|number| format!("put key/{number} small\n")).collect();
+    fs::write(lab.dir.path().join("puts"), format!("\n{puts}\n\n")).unwrap();
+    etcdctl(&lab, port, "txn < puts");
+
+    let mut reader = EtcdReader::connect(&format!("127.0.0.1:{port}"), &Access::default(), b"key/").unwrap();
+    let sizes: Vec<usize> = std::iter::from_fn(|| reader.next_page().unwrap()).map(|page| page.len()).collect();
+    assert_eq!((sizes.iter().sum::<usize>(), sizes.iter().max()), (4_000, Some(&1_024)));
 }

@@ -1,7 +1,7 @@
 //! Reads the keys of an etcd in pages, all at one revision, each with the end of its lease.
 //!
 //! etcd limits a page by its keys and not by its bytes. So the number of keys doubles while pages are small, and falls
-//! when an answer exceeds the bound of the channel.
+//! when an answer exceeds the bound of the channel, or that of etcd.
 //!
 //! Invariants: only `Range`, `LeaseTimeToLive` and the login are called; the end of a lease is never later than in etcd.
 
@@ -30,8 +30,9 @@ const REPEATS_MAX: usize = 10;
 const REPEAT_PAUSE: Duration = Duration::from_millis(300);
 /// The keys of the first page. It is small, because each key may have more than a megabyte.
 const PAGE_KEYS_FIRST: i64 = 16;
-/// etcd 3.4 walks over all remaining keys for each page, so pages should be few.
-const PAGE_KEYS_MAX: i64 = 32_768;
+/// etcd builds a whole page in its memory, and large values may follow small ones. A lower bound would be slow, because
+/// etcd 3.4 walks over all remaining keys for each page.
+const PAGE_KEYS_MAX: i64 = 1_024;
 /// A page below this size may double, and stays well within the 4 MiB of an answer.
 const SMALL_PAGE_BYTES: usize = 3 << 19;
 /// The leases that are asked for at once.
@@ -172,13 +173,21 @@ impl EtcdReader {
 async fn fitting_page(channel: &Channel, request: &mut RangeRequest) -> Result<PageResponse, Status> {
     loop {
         match call(channel.clone(), "/etcdserverpb.KV/Range", request.clone()).await {
-            Err(status) if status.message().starts_with(TOO_LONG) && !request.keys_only => {
-                request.keys_only = request.limit == 1;
-                request.limit = (request.limit / 8).max(1);
-            }
-            result => return result,
+            Err(status) => *request = smaller_request(request, &status).ok_or(status)?,
+            page => return page,
         }
     }
+}
+
+/// What to ask for after `request` has failed with `status`. `None` if asking for less does not help.
+fn smaller_request(request: &RangeRequest, status: &Status) -> Option<RangeRequest> {
+    let is_too_long = status.message().starts_with(TOO_LONG);
+    if request.limit > 1 && (is_too_long || status.code() == Code::ResourceExhausted) {
+        return Some(RangeRequest { limit: (request.limit / 8).max(1), ..request.clone() });
+    }
+
+    // An etcd that is only busy reports exhaustion too, so that does not prove a value to be too large.
+    (is_too_long && !request.keys_only).then(|| RangeRequest { keys_only: true, ..request.clone() })
 }
 
 async fn lease_ends(channel: &Channel, leases: BTreeSet<i64>) -> Result<BTreeMap<i64, Instant>, Status> {
@@ -225,4 +234,29 @@ async fn call<A: Message + Default>(
 async fn in_time<T>(work: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
     let late = |_| Err(Status::deadline_exceeded(format!("no answer within {CALL_TIMEOUT:?}")));
     timeout(CALL_TIMEOUT, work).await.unwrap_or_else(late)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_shrinks_for_both_bounds_but_only_a_long_answer_gives_a_value_up() {
+        let too_long = Status::out_of_range(TOO_LONG);
+        let exhausted = Status::resource_exhausted("grpc: trying to send message larger than max");
+        let denied = Status::permission_denied("etcdserver: permission denied");
+
+        for (status, limit, keys_only, expected) in [
+            (&too_long, 1_024, false, Some((128, false))),
+            (&too_long, 1, false, Some((1, true))),
+            (&too_long, 1, true, None),
+            (&exhausted, 1_024, false, Some((128, false))),
+            (&exhausted, 1, false, None),
+            (&denied, 1_024, false, None),
+        ] {
+            let request = RangeRequest { limit, keys_only, ..RangeRequest::default() };
+            let smaller = smaller_request(&request, status);
+            assert_eq!(smaller.map(|smaller| (smaller.limit, smaller.keys_only)), expected, "{status} at {limit}");
+        }
+    }
 }

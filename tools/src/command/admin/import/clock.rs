@@ -36,13 +36,19 @@ impl ClusterClock {
         self.is_checked = true;
     }
 
-    /// The end in milliseconds since 1970; `None` if it has passed.
-    pub(super) fn future_end_ms(&self, end: End, now: Instant) -> Option<u64> {
+    /// The end in milliseconds since 1970. It is at least 1, because `SET` refuses 0.
+    pub(super) fn end_ms(&self, end: End) -> u64 {
         let end_ms = match end {
             End::Counted(moment) => self.time_of(moment),
             End::At(end_ms) => end_ms,
         };
-        (end_ms > self.time_of(now)).then_some(end_ms.min(END_MS_MAX))
+        end_ms.clamp(1, END_MS_MAX)
+    }
+
+    /// Whether the end has passed. For [`End::At`] that is a guess until the clock is checked, so no write may depend
+    /// on it.
+    pub(super) fn has_passed(&self, end: End, now: Instant) -> bool {
+        self.end_ms(end) <= self.time_of(now)
     }
 
     /// The time at `moment`, or at the last check if that was later.
@@ -71,8 +77,8 @@ mod tests {
             clock.check(cluster_ms, start, after(10));
 
             let end = End::Counted(after(1_000));
-            let ends = [10, 999, 1_000].map(|now_ms| clock.future_end_ms(end, after(now_ms)));
-            assert_eq!(ends, [Some(end_ms), Some(end_ms), None]);
+            assert_eq!(clock.end_ms(end), end_ms);
+            assert_eq!([10, 999, 1_000].map(|now_ms| clock.has_passed(end, after(now_ms))), [false, false, true]);
         }
     }
 }

@@ -2,7 +2,10 @@
 //!
 //! A request is for one group, so each group has a batch that fills. A dry run sends `EXISTS` in place of each `SET`.
 //!
-//! Invariant: what waits in batches and what is in flight is bounded, whatever the number of groups.
+//! Invariants:
+//! - What waits in batches and what is in flight is bounded, whatever the number of groups.
+//! - This machine's wall clock never keeps a key from being written. If it were a day ahead, a mirror would delete
+//!   every key of a backup that has less than a day left.
 
 use std::mem::take;
 use std::time::Instant;
@@ -11,7 +14,8 @@ use anyhow::{Context, Result, bail};
 use ringraft_client::Value;
 use ringraft_client::tokio::Client;
 use ringraft_net::slots::group_of_key;
-use ringraft_net::wire::{Consistency, Operation, OperationResult};
+use ringraft_net::wire::items::version_at;
+use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 use tokio::task::JoinSet;
 
 use super::clock::{ClusterClock, milliseconds};
@@ -35,14 +39,29 @@ pub(super) struct WriteMode {
 /// The next request for one group.
 #[derive(Default)]
 struct Batch {
-    operations: Vec<Operation>,
-    /// The memory that the key of each operation needs in a node.
-    memory_bytes: Vec<u64>,
+    entries: Vec<Entry>,
     bytes: usize,
 }
 
-/// For each key of a request, its memory and the reply.
-type Replies = Vec<(u64, Value)>;
+/// What is needed to count a key, once its value is on its way.
+struct SentKey {
+    key: Vec<u8>,
+    end: Option<End>,
+    /// What it needs in a node.
+    memory_bytes: u64,
+    /// Whether it was over when the cluster answered.
+    has_ended: bool,
+}
+
+impl SentKey {
+    fn of(entry: Entry) -> Self {
+        let memory_bytes = memory_bytes(&entry);
+        Self { key: entry.key, end: entry.end, memory_bytes, has_ended: false }
+    }
+}
+
+/// Each key of a request with its reply.
+type Replies = Vec<(SentKey, Value)>;
 
 pub(super) struct Writer {
     client: Client,
@@ -74,32 +93,15 @@ impl Writer {
             return Ok(());
         }
 
-        let end_ms = entry.end.and_then(|end| self.clock.future_end_ms(end, Instant::now()));
-        if entry.end.is_some() && end_ms.is_none() {
-            report.counts.expired += 1;
-            return Ok(());
-        }
-
-        // The check of the clock needs a request of two operations.
-        let can_check_clock = !self.mode.is_dry_run && self.limits.request_keys > 1;
-        if let Some(End::Counted(end)) = entry.end
-            && can_check_clock
-            && !self.clock.is_checked
-        {
-            return self.write_and_check_clock(&entry, end, report).await;
-        }
-
         let group = group_of_key(&entry.key, self.batches.len() as u32) as usize;
         let bytes = entry.key.len() + entry.value.len() + OPERATION_BYTES;
         let batch = &self.batches[group];
-        if batch.operations.len() == self.limits.request_keys || batch.bytes + bytes > self.limits.request_bytes() {
+        if batch.entries.len() == self.limits.request_keys || batch.bytes + bytes > self.limits.request_bytes() {
             self.send(group, report).await?;
         }
 
-        let operation = self.operation(&entry, end_ms.map(|end_ms| ("PXAT", end_ms)));
         let batch = &mut self.batches[group];
-        batch.operations.push(operation);
-        batch.memory_bytes.push(memory_bytes(&entry));
+        batch.entries.push(entry);
         batch.bytes += bytes;
 
         self.waiting_bytes += bytes;
@@ -121,7 +123,7 @@ impl Writer {
     /// `expiry` is an option of `SET` with its number.
     fn operation(&self, entry: &Entry, expiry: Option<(&str, u64)>) -> Operation {
         if self.mode.is_dry_run {
-            return Operation::command(&[b"EXISTS", &entry.key]);
+            return exists(&entry.key);
         }
 
         // Also a cluster that was empty gets `NX`: a client may write meanwhile, and `SCAN` may name a key twice.
@@ -137,26 +139,73 @@ impl Writer {
         Operation::command(&words)
     }
 
+    /// Whether one of these keys has an end that cannot be converted yet.
+    fn must_check_clock(&self, entries: &[Entry]) -> bool {
+        // The check needs requests of two operations.
+        let can_check = !self.mode.is_dry_run && self.limits.request_keys > 1;
+        can_check && !self.clock.is_checked && entries.iter().any(|entry| counted_end(entry).is_some())
+    }
+
+    /// Writes keys of one group singly, until one of them has told the time. Returns those that are still to be sent.
+    async fn check_clock(&mut self, mut entries: Vec<Entry>, report: &mut Report) -> Result<Vec<Entry>> {
+        // A key that is kept may have no end, and then tells no time. One request finds all of these.
+        if !self.mode.overwrites {
+            entries = self.without_existing(entries, report).await?;
+        }
+
+        let mut unsent = Vec::new();
+        for entry in entries {
+            match counted_end(&entry) {
+                Some(end) if !self.clock.is_checked && end > Instant::now() => {
+                    self.write_and_check_clock(entry, end, report).await?;
+                }
+                _ => unsent.push(entry),
+            }
+        }
+        Ok(unsent)
+    }
+
+    /// Counts the keys that the cluster has as kept, and returns the others.
+    async fn without_existing(&self, entries: Vec<Entry>, report: &mut Report) -> Result<Vec<Entry>> {
+        let questions = entries.iter().map(|entry| exists(&entry.key)).collect();
+        let (replies, _) = execute(&self.client, questions).await?;
+
+        let mut absent = Vec::new();
+        for (entry, reply) in entries.into_iter().zip(replies) {
+            if reply == Value::Integer(0) {
+                absent.push(entry);
+            } else {
+                report.counts.kept += 1;
+            }
+        }
+        Ok(absent)
+    }
+
     /// Writes one key with the time that it has left. No command tells the time of a cluster, but the end of a key
-    /// minus its time to live does. If the key is gone by then, the next one is tried.
-    async fn write_and_check_clock(&mut self, entry: &Entry, end: Instant, report: &mut Report) -> Result<()> {
+    /// minus its time to live does. If the key is gone by then, the clock stays unchecked.
+    async fn write_and_check_clock(&mut self, entry: Entry, end: Instant, report: &mut Report) -> Result<()> {
         let left_ms = milliseconds(end.saturating_duration_since(Instant::now())).max(1);
         report.may_have_changed = true;
-        let replies = execute(&self.client, vec![self.operation(entry, Some(("PX", left_ms)))]).await?;
-        let is_written = self.count(memory_bytes(entry), &replies[0], report)?;
+        let (replies, position) = execute(&self.client, vec![self.operation(&entry, Some(("PX", left_ms)))]).await?;
+
+        let written = SentKey { has_ended: end <= Instant::now(), ..SentKey::of(entry) };
+        self.count(&written, &replies[0], report)?;
 
         let sent = Instant::now();
-        let questions = [&b"PEXPIRETIME"[..], b"PTTL"].map(|name| Operation::command(&[name, &entry.key]));
-        let times = execute(&self.client, questions.into()).await?;
+        let questions = [&b"PEXPIRETIME"[..], b"PTTL"].map(|name| Operation::command(&[name, &written.key]));
+        let (times, _) = execute(&self.client, questions.into()).await?;
         let [Value::Integer(end_ms @ 0..), Value::Integer(left_ms @ 0..)] = times[..] else { return Ok(()) };
         self.clock.check(end_ms.saturating_sub(left_ms).max(0).cast_unsigned(), sent, Instant::now());
 
-        // The write has made this key late by the time that it took.
-        if is_written {
-            let end_ms = self.clock.future_end_ms(End::Counted(end), Instant::now()).unwrap_or(1).to_string();
-            let correction = Operation::command(&[b"PEXPIREAT", &entry.key, end_ms.as_bytes()]);
-            execute(&self.client, vec![correction]).await?;
-        }
+        // The write has made this key late by the time that it took. The check of the version fails, and nothing is
+        // changed, if the value is a client's: because `NX` has kept it, or because it was written since.
+        let version = version_at(position.index, position.position);
+        let end_ms = self.clock.end_ms(End::Counted(end)).to_string();
+        let correction = vec![
+            Operation::Check { key: written.key.clone(), version },
+            Operation::command(&[b"PEXPIREAT", &written.key, end_ms.as_bytes()]),
+        ];
+        explained(&self.client, self.client.request(correction, Consistency::Linearizable).await).await?;
         Ok(())
     }
 
@@ -168,35 +217,57 @@ impl Writer {
     }
 
     async fn send(&mut self, group: usize, report: &mut Report) -> Result<()> {
-        let Batch { operations, memory_bytes, bytes } = take(&mut self.batches[group]);
-        if operations.is_empty() {
+        let Batch { mut entries, bytes } = take(&mut self.batches[group]);
+        self.waiting_bytes -= bytes;
+        if self.must_check_clock(&entries) {
+            entries = self.check_clock(entries, report).await?;
+        }
+
+        // A counted end depends on no wall clock, so such a key need not be sent once it is over.
+        let now = Instant::now();
+        let count_before = entries.len();
+        entries.retain(|entry| counted_end(entry).is_none_or(|end| end > now));
+        report.counts.expired += (count_before - entries.len()) as u64;
+        if entries.is_empty() {
             return Ok(());
         }
-        self.waiting_bytes -= bytes;
 
         if self.in_flight.len() == IN_FLIGHT_MAX {
             self.count_next_replies(report).await?;
         }
 
+        let mut operations = Vec::with_capacity(entries.len());
+        let mut keys = Vec::with_capacity(entries.len());
+        for entry in entries {
+            let expiry = entry.end.map(|end| ("PXAT", self.clock.end_ms(end)));
+            operations.push(self.operation(&entry, expiry));
+            keys.push(SentKey::of(entry));
+        }
+
         report.may_have_changed |= !self.mode.is_dry_run;
         let client = self.client.clone();
+        let guessing_clock = self.mode.is_dry_run.then_some(self.clock);
         self.in_flight.spawn(async move {
-            let replies = execute(&client, operations).await?;
-            Ok(memory_bytes.into_iter().zip(replies).collect())
+            let (replies, _) = execute(&client, operations).await?;
+            match guessing_clock {
+                Some(clock) => guess_ended(&clock, &mut keys),
+                None => find_ended(&client, &mut keys).await?,
+            }
+            Ok(keys.into_iter().zip(replies).collect())
         });
         Ok(())
     }
 
     async fn count_next_replies(&mut self, report: &mut Report) -> Result<()> {
         let Some(ended) = self.in_flight.join_next().await else { return Ok(()) };
-        for (memory_bytes, reply) in ended?? {
-            self.count(memory_bytes, &reply, report)?;
+        for (sent, reply) in ended?? {
+            self.count(&sent, &reply, report)?;
         }
         Ok(())
     }
 
-    /// Counts the reply for one key. Returns whether the key was written, or would be.
-    fn count(&self, memory_bytes: u64, reply: &Value, report: &mut Report) -> Result<bool> {
+    /// Counts the reply for one key.
+    fn count(&self, sent: &SentKey, reply: &Value, report: &mut Report) -> Result<()> {
         let is_written = match reply {
             Value::Text(_) | Value::Integer(0) => true,
             Value::Null => false,
@@ -207,18 +278,63 @@ impl Writer {
             other => bail!("unexpected result from the node: {other:?}"),
         };
 
-        if is_written {
-            report.counts.written += 1;
-            report.counts.memory_bytes += memory_bytes;
-        } else {
+        if !is_written {
             report.counts.kept += 1;
+        } else if sent.has_ended {
+            report.counts.expired += 1;
+        } else {
+            report.counts.written += 1;
+            report.counts.memory_bytes += sent.memory_bytes;
         }
-        Ok(is_written)
+        Ok(())
     }
 }
 
-/// Sends commands in one request, and returns one reply for each.
-async fn execute(client: &Client, commands: Vec<Operation>) -> Result<Vec<Value>> {
+fn counted_end(entry: &Entry) -> Option<Instant> {
+    match entry.end {
+        Some(End::Counted(end)) => Some(end),
+        Some(End::At(_)) | None => None,
+    }
+}
+
+fn exists(key: &[u8]) -> Operation {
+    Operation::command(&[b"EXISTS", key])
+}
+
+/// Marks the keys that are over. A dry run writes nothing, so it has only this machine's clock.
+fn guess_ended(clock: &ClusterClock, keys: &mut [SentKey]) {
+    let now = Instant::now();
+    for sent in keys {
+        sent.has_ended = sent.end.is_some_and(|end| clock.has_passed(end, now));
+    }
+}
+
+/// Marks the keys of an answered request that are over. `SET` replies `OK` also if the end has passed.
+async fn find_ended(client: &Client, keys: &mut [SentKey]) -> Result<()> {
+    let now = Instant::now();
+    let mut doubtful = Vec::new();
+    for sent in keys {
+        match sent.end {
+            Some(End::Counted(end)) => sent.has_ended = end <= now,
+            Some(End::At(_)) => doubtful.push(sent),
+            None => {}
+        }
+    }
+    if doubtful.is_empty() {
+        return Ok(());
+    }
+
+    // Only the cluster knows whether a time of its clocks has passed.
+    let questions = doubtful.iter().map(|sent| exists(&sent.key)).collect();
+    let (replies, _) = execute(client, questions).await?;
+    for (sent, reply) in doubtful.into_iter().zip(replies) {
+        sent.has_ended = reply == Value::Integer(0);
+    }
+    Ok(())
+}
+
+/// Sends commands in one request. Returns one reply for each, and the place of the request in the log.
+async fn execute(client: &Client, commands: Vec<Operation>) -> Result<(Vec<Value>, Position)> {
     let count = commands.len();
     let answer = explained(client, client.request(commands, Consistency::Linearizable).await).await?;
 
@@ -239,5 +355,5 @@ async fn execute(client: &Client, commands: Vec<Operation>) -> Result<Vec<Value>
     if replies.len() != count {
         bail!("the node has sent {} replies for {count} commands", replies.len());
     }
-    Ok(replies)
+    Ok((replies, answer.position))
 }

@@ -3,11 +3,16 @@
 //! The version of a key holds the index of the entry that wrote it. If a group was at index 70 before the import, and
 //! the import has written every key of the source, then a key from entry 70 or an earlier one is not in the source.
 //!
-//! Invariant: a key is deleted only at the version that was listed, so what a client writes meanwhile stays.
+//! Invariants:
+//! - A key is deleted only at the version that was listed, so what a client writes meanwhile stays.
+//! - A key that was left out is not deleted: the source has it, and the cluster's value may be the only one that fits.
+
+use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use ringraft_client::tokio::Client;
 use ringraft_net::keys::{key_behind, prefix_end};
+use ringraft_net::limits::KEY_BYTES_MAX;
 use ringraft_net::range_groups::groups_of_prefix;
 use ringraft_net::wire::items::{all_items, index_of_version};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
@@ -19,7 +24,36 @@ use crate::command::shared::client::explained;
 /// As a limit of a range, as many keys as a reply holds.
 const WHOLE_PAGE: u32 = 0;
 
-/// A key of the cluster that the import has not written.
+/// The bounds of the memory for the names of left-out keys.
+const SPARED_KEYS_MAX: usize = 100_000;
+const SPARED_BYTES_MAX: usize = 16 << 20;
+
+/// The names of the keys that were left out. By their versions, they look like keys that the source lacks.
+#[derive(Default)]
+pub(super) struct SparedKeys {
+    names: BTreeSet<Vec<u8>>,
+    bytes: usize,
+    /// Whether a name was beyond the bounds.
+    is_incomplete: bool,
+}
+
+impl SparedKeys {
+    pub(super) fn insert(&mut self, key: &[u8]) {
+        // No cluster has a key with a longer name.
+        if key.len() > KEY_BYTES_MAX || self.names.contains(key) {
+            return;
+        }
+
+        if self.names.len() == SPARED_KEYS_MAX || self.bytes + key.len() > SPARED_BYTES_MAX {
+            self.is_incomplete = true;
+            return;
+        }
+        self.bytes += key.len();
+        self.names.insert(key.to_vec());
+    }
+}
+
+/// A key of the cluster that the import has neither written nor left out.
 struct OlderKey {
     key: Vec<u8>,
     version: u64,
@@ -53,18 +87,34 @@ impl Mirror {
         Ok(mirror)
     }
 
+    /// Deletes the keys that the source lacks, or counts them in a dry run. All writes must have been answered.
+    pub(super) async fn finish(self, limits: TargetLimits, is_dry_run: bool, report: &mut Report) -> Result<()> {
+        // Any older key might be one whose name was not remembered.
+        if report.spared_keys.is_incomplete && !self.cursors.is_empty() {
+            report.warn(&format!(
+                "--mirror deletes nothing: {} keys are left out, and it can tell at most {SPARED_KEYS_MAX} of them, \
+                 with {SPARED_BYTES_MAX} bytes of names, from the keys that the source lacks: remove them from the \
+                 source, or import in parts with --prefix",
+                report.counts.left_out
+            ));
+            return Ok(());
+        }
+
+        if is_dry_run { self.count_older_keys(report).await } else { self.delete_older_keys(limits, report).await }
+    }
+
     /// Counts what a real run would delete. A dry run has written nothing, so the keys of the source look older too.
-    pub(super) async fn count_older_keys(mut self, report: &mut Report) -> Result<()> {
+    async fn count_older_keys(mut self, report: &mut Report) -> Result<()> {
         let mut older = 0;
-        while let Some(page) = self.next_older_keys().await? {
+        while let Some(page) = self.next_older_keys(&report.spared_keys).await? {
             older += page.len() as u64;
         }
         report.counts.deleted = older.saturating_sub(report.keys_to_overwrite);
         Ok(())
     }
 
-    pub(super) async fn delete_older_keys(mut self, limits: TargetLimits, report: &mut Report) -> Result<()> {
-        while let Some(page) = self.next_older_keys().await? {
+    async fn delete_older_keys(mut self, limits: TargetLimits, report: &mut Report) -> Result<()> {
+        while let Some(page) = self.next_older_keys(&report.spared_keys).await? {
             let longest = page.iter().map(|older| older.key.len()).max().unwrap_or(0);
             let request_keys = (limits.request_bytes() / (longest + OPERATION_BYTES)).clamp(1, limits.request_keys);
 
@@ -86,7 +136,7 @@ impl Mirror {
     }
 
     /// The older keys of the next page, which are of one group. `None` after the last page.
-    async fn next_older_keys(&mut self) -> Result<Option<Vec<OlderKey>>> {
+    async fn next_older_keys(&mut self, spared: &SparedKeys) -> Result<Option<Vec<OlderKey>>> {
         let Some(Cursor { group, index_before, start }) = self.cursors.pop() else { return Ok(None) };
         let (_, items, has_more) = self.list(group, start, WHOLE_PAGE).await?;
         let items = all_items(&items)?;
@@ -95,7 +145,8 @@ impl Mirror {
             self.cursors.push(Cursor { group, index_before, start: key_behind(last.key) });
         }
         let older = items.iter().filter(|item| index_of_version(item.version) <= index_before);
-        Ok(Some(older.map(|item| OlderKey { key: item.key.to_vec(), version: item.version }).collect()))
+        let lacking = older.filter(|item| !spared.names.contains(item.key));
+        Ok(Some(lacking.map(|item| OlderKey { key: item.key.to_vec(), version: item.version }).collect()))
     }
 
     /// Returns the index of the group, its encoded keys from `start` on, and whether it has more.

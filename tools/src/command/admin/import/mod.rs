@@ -6,7 +6,7 @@
 //! ```
 //! Invariants:
 //! - Each key is one `SET`, with its whole value and its end. So an import may die at any moment.
-//! - Nothing is deleted unless the source was read to its end, and all of it was written.
+//! - Nothing is deleted unless the source was read to its end, and each of its keys was written or named as left out.
 //! - Memory does not grow with the number of keys.
 
 mod backup_file;
@@ -148,8 +148,7 @@ async fn copy(arguments: &Import, source: Source, client: &Client, report: &mut 
     reading.join().map_err(|_| anyhow!("the thread that reads the source has failed"))??;
 
     match mirror {
-        Some(mirror) if arguments.dry_run => mirror.count_older_keys(report).await,
-        Some(mirror) => mirror.delete_older_keys(limits, report).await,
+        Some(mirror) => mirror.finish(limits, arguments.dry_run, report).await,
         None => Ok(()),
     }
 }

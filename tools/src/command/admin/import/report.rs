@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use super::found::Entry;
+use super::mirror::SparedKeys;
 use crate::command::shared::bytes::put_bytes;
 
 /// The time between two redraws of the live line.
@@ -41,6 +42,7 @@ pub(super) struct Report {
     pub(super) keys_to_overwrite: u64,
     /// Whether a write was sent.
     pub(super) may_have_changed: bool,
+    pub(super) spared_keys: SparedKeys,
     is_dry_run: bool,
     left_out_keys: Vec<Value>,
     bar: ProgressBar,
@@ -61,6 +63,7 @@ impl Report {
             counts: ImportCounts::default(),
             keys_to_overwrite: 0,
             may_have_changed: false,
+            spared_keys: SparedKeys::default(),
             is_dry_run,
             left_out_keys: Vec::new(),
             bar,
@@ -84,10 +87,16 @@ impl Report {
         self.bar.finish_and_clear();
     }
 
-    /// Names a key that cannot be stored.
+    /// Prints a line above that of the progress.
+    pub(super) fn warn(&self, text: &str) {
+        self.bar.suspend(|| eprintln!("ringraft: {text}"));
+    }
+
+    /// Names a key that cannot be stored, and saves it from a mirror.
     pub(super) fn leave_out(&mut self, key: &[u8], reason: &str) {
         self.counts.left_out += 1;
-        self.bar.suspend(|| eprintln!("ringraft: left out \"{}\": {reason}", shown(key)));
+        self.spared_keys.insert(key);
+        self.warn(&format!("left out \"{}\": {reason}", shown(key)));
 
         if self.left_out_keys.len() < NAMED_KEYS_MAX {
             let mut named = json!({ "reason": reason });

@@ -6,26 +6,58 @@ use std::net::{SocketAddr, ToSocketAddrs as _};
 
 use anyhow::{Result, bail, ensure};
 use ringraft_load::targets::redis_reader::{ClusterView, RedisReader, ReplyItem};
+use ringraft_net::excerpt::{VALUE_CHARS_MAX, excerpt};
 use ringraft_net::slots::SLOTS;
 
 use super::replies::{SLOTS_HAVE_MOVED, bytes, is_forbidden, unexpected};
 use crate::command::shared::outcome::Usage;
 
+/// The fields of `INFO`, with their sections, of which one changes when a server restarts, fails over or follows
+/// another master. Each of these may replace its keys.
+const IDENTITY_FIELDS: [(&str, &str); 3] =
+    [("server", "run_id"), ("replication", "role"), ("replication", "master_replid")];
+
+/// The values of [`IDENTITY_FIELDS`]. A field that the server does not show is empty.
+pub(super) struct Identity(Vec<String>);
+
+impl Identity {
+    fn ask(server: &mut RedisReader) -> Result<Self> {
+        let mut values = Vec::new();
+        for (section, name) in IDENTITY_FIELDS {
+            let text = info(server, section)?;
+            values.push(excerpt(field(&text, name).unwrap_or_default(), VALUE_CHARS_MAX));
+        }
+        Ok(Self(values))
+    }
+
+    fn ensure_unchanged(&self, server: &mut RedisReader) -> Result<()> {
+        let now = Self::ask(server)?;
+        for (index, (_, name)) in IDENTITY_FIELDS.into_iter().enumerate() {
+            let (before, after) = (&self.0[index], &now.0[index]);
+            ensure!(
+                before == after,
+                "{} may have restarted or failed over, so keys may be missing: its {name} was {before} and is {after}: \
+                 check that it has all its keys",
+                server.address()
+            );
+        }
+        Ok(())
+    }
+}
+
 /// The servers to scan, with their state before the scan.
 pub(super) enum Servers {
-    Alone {
-        address: SocketAddr,
-        /// If it is a replica, the id of the history that it follows.
-        followed: Option<String>,
-    },
-    Cluster(Vec<(SocketAddr, ClusterView)>),
+    Alone { address: SocketAddr, identity: Identity },
+    Cluster(Vec<(SocketAddr, Identity, ClusterView)>),
 }
 
 impl Servers {
     /// Asks the server that the user has named. `own_addresses` are those of the cluster that is written to.
     pub(super) fn find(named: &mut RedisReader, own_addresses: &[String]) -> Result<Self> {
         let Some(view) = cluster_view(named)? else {
-            return Ok(Self::Alone { address: named.address(), followed: followed_history(named)? });
+            let identity = Identity::ask(named)?;
+            refuse_cut_off_replica(named)?;
+            return Ok(Self::Alone { address: named.address(), identity });
         };
 
         // ringraft answers as a Redis Cluster, so its own address is a valid source.
@@ -38,12 +70,15 @@ impl Servers {
         let mut masters = Vec::new();
         let mut owners = vec![0_usize; SLOTS.into()];
         for address in view.masters {
-            let own_view = own_view(named, address)?;
+            let mut master = named.connect_to_peer(address)?;
+            let identity = Identity::ask(&mut master)?;
+
+            let own_view = own_view(&mut master)?;
             ensure!(!own_view.has_moving_slot, "{address} is moving a slot: wait until that has ended");
             for slot in own_view.own_slots.iter().cloned().flatten() {
                 owners[usize::from(slot)] += 1;
             }
-            masters.push((address, own_view));
+            masters.push((address, identity, own_view));
         }
 
         if let Some(slot) = owners.iter().position(|count| *count != 1) {
@@ -55,23 +90,27 @@ impl Servers {
     pub(super) fn addresses(&self) -> Vec<SocketAddr> {
         match self {
             Self::Alone { address, .. } => vec![*address],
-            Self::Cluster(masters) => masters.iter().map(|(address, _)| *address).collect(),
+            Self::Cluster(masters) => masters.iter().map(|(address, ..)| *address).collect(),
         }
     }
 
-    /// Fails if the scan may have missed keys. A restart needs no check: it breaks the connection of the scan.
+    /// Fails if the scan may have missed keys.
     pub(super) fn ensure_unchanged(&self, named: &RedisReader) -> Result<()> {
         match self {
-            Self::Alone { followed: None, .. } => {}
-            Self::Alone { address, followed } => {
-                let now = followed_history(&mut named.connect_to_peer(*address)?)?;
-                ensure!(now == *followed, "this replica has changed its master, so keys may be missing");
+            Self::Alone { address, identity } => {
+                let mut server = named.connect_to_peer(*address)?;
+                identity.ensure_unchanged(&mut server)?;
+                refuse_cut_off_replica(&mut server)?;
             }
 
-            // The epoch shows a slot that has left and come back.
             Self::Cluster(masters) => {
-                for (address, before) in masters {
-                    ensure!(own_view(named, *address)? == *before, SLOTS_HAVE_MOVED);
+                for (address, identity, view) in masters {
+                    // The epoch shows a slot that has left and come back.
+                    let mut master = named.connect_to_peer(*address)?;
+                    ensure!(own_view(&mut master)? == *view, SLOTS_HAVE_MOVED);
+
+                    // A master that restarts without its keys still has its slots and its epoch.
+                    identity.ensure_unchanged(&mut master)?;
                 }
             }
         }
@@ -108,22 +147,25 @@ fn cluster_view(server: &mut RedisReader) -> Result<Option<ClusterView>> {
     }
 }
 
-/// What the master at `address` says about itself.
-fn own_view(named: &RedisReader, address: SocketAddr) -> Result<ClusterView> {
-    let view = cluster_view(&mut named.connect_to_peer(address)?)?.unwrap_or_default();
+/// What a master says about itself.
+fn own_view(master: &mut RedisReader) -> Result<ClusterView> {
+    let view = cluster_view(master)?.unwrap_or_default();
     Ok(ClusterView { masters: Vec::new(), names: Vec::new(), ..view })
 }
 
-/// `None` for a master. Fails for a replica that may lack keys.
-fn followed_history(server: &mut RedisReader) -> Result<Option<String>> {
+/// Fails for a replica that may lack keys.
+fn refuse_cut_off_replica(server: &mut RedisReader) -> Result<()> {
     let replication = info(server, "replication")?;
-    let field = |name: &str| replication.lines().find_map(|line| line.strip_prefix(name));
-    if field("role:") != Some("slave") {
-        return Ok(None);
+    if field(&replication, "role") == Some("slave") {
+        let is_linked = field(&replication, "master_link_status") == Some("up");
+        ensure!(is_linked, "this replica is cut off from its master: name the master");
     }
+    Ok(())
+}
 
-    ensure!(field("master_link_status:") == Some("up"), "this replica is cut off from its master: name the master");
-    Ok(field("master_replid:").map(str::to_owned))
+/// A value in the reply to `INFO`.
+fn field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
+    info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
 }
 
 fn info(server: &mut RedisReader, section: &str) -> Result<String> {

@@ -34,7 +34,7 @@ pub enum ReplyItem {
     Bytes(Vec<u8>),
     /// A string of this length, which was skipped.
     Oversized(usize),
-    /// The null of a missing key.
+    /// The null of a missing key, or of a transaction whose watched key has changed.
     Null,
     /// A number.
     Integer(i64),
@@ -183,6 +183,9 @@ fn parse_item(input: &[u8]) -> Result<Option<(ReplyItem, usize)>, RespError> {
         (Some(b'$'), Some((length, consumed))) if length > STRING_BYTES_MAX as i64 => {
             return Ok(Some((ReplyItem::Oversized(length as usize), consumed)));
         }
+
+        // That parser takes this for an empty array, which would hide a failed transaction.
+        (Some(b'*'), Some((-1, consumed))) => return Ok(Some((ReplyItem::Null, consumed))),
         _ => {}
     }
 
@@ -219,6 +222,8 @@ mod tests {
             ("$536870912\r\n", ReplyItem::Oversized(512 << 20)),
             ("$2\r\n\r\n\r\n", ReplyItem::Bytes(b"\r\n".to_vec())),
             ("$-1\r\n", ReplyItem::Null),
+            ("*-1\r\n", ReplyItem::Null),
+            ("*0\r\n", ReplyItem::Array(0)),
             ("*3\r\n", ReplyItem::Array(3)),
         ] {
             for bytes in 0..text.len() {

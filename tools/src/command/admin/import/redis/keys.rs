@@ -7,21 +7,22 @@
 //! | 4 | those that may fit | type, time to live and the whole value |
 //! | 5 | hashes | whether a field expires, if the server has such fields |
 //!
-//! Invariant: the value of a key and its time to live come from one transaction. A key that has changed its type
-//! between two pipelines begins again.
+//! Invariant: the value of a key and its time to live are of one moment. A key that has changed its type between two
+//! pipelines begins again.
 
 use std::mem::take;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use ringraft_load::targets::redis_reader::{RedisReader, ReplyItem};
 use ringraft_net::excerpt::{VALUE_CHARS_MAX, excerpt};
 use ringraft_net::limits::VALUE_BYTES_MAX;
 use ringraft_net::redis::collection::{Kind, Parts};
 
 use super::collection;
-use super::replies::{array, bytes, integer, is_wrong_type, unexpected};
-use crate::command::admin::import::found::{End, Entry, Found, Sink};
+use super::replies::{integer, is_wrong_type, unexpected};
+use super::snapshot::{Isolation, Seen, Snapshot};
+use crate::command::admin::import::found::{Entry, Found, Sink};
 
 /// The first pipeline reads a string that is shorter than this.
 const SMALL_BYTES: usize = 1_024;
@@ -79,18 +80,11 @@ struct LargerKey {
     bytes: usize,
 }
 
-/// What one transaction has seen of a key.
-struct Seen {
-    type_name: Vec<u8>,
-    end: Option<End>,
-    /// The string, or the items of a collection. `None` if they exceed a value.
-    parts: Option<Vec<Vec<u8>>>,
-}
-
 /// Reads keys from one server.
 pub(super) struct KeyReader {
     /// As in Valkey 9 and Redis 7.4.
     has_expiring_fields: bool,
+    isolation: Isolation,
 }
 
 impl KeyReader {
@@ -98,13 +92,14 @@ impl KeyReader {
         // Without arguments the command fails in any case, but only a server that lacks it calls it unknown.
         server.queue(&[b"HPTTL"]);
         let is_unknown = matches!(server.next_item()?, ReplyItem::Refusal(text) if text.contains("unknown command"));
-        Ok(Self { has_expiring_fields: !is_unknown })
+        Ok(Self { has_expiring_fields: !is_unknown, isolation: Isolation::Transaction })
     }
 
     /// Passes these keys to `sink`, except those that are gone by now.
-    pub(super) fn read(&self, server: &mut RedisReader, mut keys: Vec<Vec<u8>>, sink: &mut Sink) -> Result<()> {
+    pub(super) fn read(&mut self, server: &mut RedisReader, mut keys: Vec<Vec<u8>>, sink: &mut Sink) -> Result<()> {
         for _ in 0..ATTEMPTS_MAX {
-            let mut attempt = Attempt { server, sink, changed: Vec::new() };
+            let mut attempt =
+                Attempt { server, sink, isolation: self.isolation, is_server_full: false, changed: Vec::new() };
             let larger = attempt.read_small_strings(keys)?;
             let larger = attempt.measure_lengths(larger)?;
             let larger = attempt.measure_memory(larger)?;
@@ -112,6 +107,10 @@ impl KeyReader {
             for pipeline in in_pipelines(larger) {
                 let hashes = attempt.read_values(pipeline)?;
                 attempt.pass_hashes_on(hashes, self.has_expiring_fields)?;
+            }
+
+            if attempt.is_server_full {
+                self.isolation = Isolation::Watch;
             }
             keys = attempt.changed;
         }
@@ -127,24 +126,43 @@ impl KeyReader {
 struct Attempt<'a> {
     server: &'a mut RedisReader,
     sink: &'a mut Sink,
+    isolation: Isolation,
+    /// Whether the server has refused a transaction for lack of memory.
+    is_server_full: bool,
     /// The keys for the next attempt.
     changed: Vec<Vec<u8>>,
 }
 
 impl Attempt<'_> {
+    /// Takes the replies for one key. `None` if it must be read again.
+    fn take_snapshot(&mut self, asked_at: Instant) -> Result<Option<Seen>> {
+        match self.isolation.take(self.server, asked_at)? {
+            Snapshot::Taken(seen) => Ok(Some(seen)),
+            Snapshot::Changed => Ok(None),
+            Snapshot::ServerIsFull => {
+                self.is_server_full = true;
+                Ok(None)
+            }
+        }
+    }
+
     fn read_small_strings(&mut self, keys: Vec<Vec<u8>>) -> Result<Vec<LargerKey>> {
         let last_byte = (SMALL_BYTES - 1).to_string();
         for key in &keys {
-            queue_transaction(self.server, key, &[b"GETRANGE", key, b"0", last_byte.as_bytes()]);
+            self.isolation.queue(self.server, key, &[b"GETRANGE", key, b"0", last_byte.as_bytes()]);
         }
 
         // All replies are taken before any key is passed on, because the sink may block.
         let asked_at = Instant::now();
-        let all_seen: Vec<Seen> =
-            keys.iter().map(|_| take_transaction(self.server, asked_at)).collect::<Result<_>>()?;
+        let all_seen: Vec<Option<Seen>> = keys.iter().map(|_| self.take_snapshot(asked_at)).collect::<Result<_>>()?;
 
         let mut larger = Vec::new();
-        for (key, Seen { type_name, end, parts }) in keys.into_iter().zip(all_seen) {
+        for (key, seen) in keys.into_iter().zip(all_seen) {
+            let Some(Seen { type_name, end, parts }) = seen else {
+                self.changed.push(key);
+                continue;
+            };
+
             let small = parts.and_then(|mut parts| parts.pop()).filter(|value| value.len() < SMALL_BYTES);
             match (KeyType::named(&type_name), small) {
                 (Some(KeyType::String), Some(value)) => self.sink.push(Found::string(Entry { key, value, end }))?,
@@ -205,17 +223,18 @@ impl Attempt<'_> {
     /// Returns the hashes, which need one more check.
     fn read_values(&mut self, keys: Vec<LargerKey>) -> Result<Vec<Entry>> {
         for LargerKey { key, key_type, .. } in &keys {
-            queue_transaction(self.server, key, &key_type.value_command(key));
+            self.isolation.queue(self.server, key, &key_type.value_command(key));
         }
 
         let asked_at = Instant::now();
         let mut hashes = Vec::new();
         for LargerKey { key, key_type, .. } in keys {
-            let Seen { type_name, end, parts } = take_transaction(self.server, asked_at)?;
-            if KeyType::named(&type_name) != Some(key_type) {
+            let seen = self.take_snapshot(asked_at)?;
+            let of_same_type = seen.filter(|seen| KeyType::named(&seen.type_name) == Some(key_type));
+            let Some(Seen { end, parts, .. }) = of_same_type else {
                 self.changed.push(key);
                 continue;
-            }
+            };
 
             match (key_type, parts) {
                 (_, None) => self.sink.push(Found::too_large(key))?,
@@ -293,57 +312,4 @@ fn in_pipelines(keys: Vec<LargerKey>) -> Vec<Vec<LargerKey>> {
     }
     pipelines.push(pipeline);
     pipelines
-}
-
-fn queue_transaction(server: &mut RedisReader, key: &[u8], value_command: &[&[u8]]) {
-    server.queue(&[b"MULTI"]);
-    server.queue(&[b"TYPE", key]);
-    server.queue(&[b"PTTL", key]);
-    server.queue(value_command);
-    server.queue(&[b"EXEC"]);
-}
-
-/// Takes the replies of [`queue_transaction`]. A time to live counts from `asked_at`, which is before the server has
-/// seen the command, so that a slow reply cannot lengthen it.
-fn take_transaction(server: &mut RedisReader, asked_at: Instant) -> Result<Seen> {
-    for command in ["MULTI", "TYPE", "PTTL", "the read of a value"] {
-        bytes(server, command)?;
-    }
-    ensure!(array(server, "EXEC")? == 3, "the reply to EXEC is not one for each command");
-
-    let type_name = bytes(server, "TYPE")?;
-    let left_ms = u64::try_from(integer(server, "PTTL")?).ok();
-    let end = left_ms.map(|left_ms| End::Counted(asked_at + Duration::from_millis(left_ms)));
-
-    let parts = match server.next_item()? {
-        ReplyItem::Bytes(value) => Some(vec![value]),
-        ReplyItem::Array(count) => take_parts(server, count)?,
-        ReplyItem::Oversized(_) => None,
-
-        // The type tells the caller what became of the key.
-        ReplyItem::Null => None,
-        other if is_wrong_type(&other) => None,
-        other => return Err(unexpected(&other, "the read of a value")),
-    };
-    Ok(Seen { type_name, end, parts })
-}
-
-/// Takes all items of a collection, but keeps them only while they may fit into a value.
-fn take_parts(server: &mut RedisReader, count: usize) -> Result<Option<Vec<Vec<u8>>>> {
-    // A score has up to 24 bytes as text, and 8 in a value. The exact size is checked once the value is built.
-    const TEXT_BYTES_MAX: usize = 3 * VALUE_BYTES_MAX;
-
-    let mut parts = Some(Vec::new());
-    let mut text_bytes = 0;
-    for _ in 0..count {
-        match (server.next_item()?, &mut parts) {
-            (ReplyItem::Bytes(part), Some(kept)) if text_bytes + part.len() < TEXT_BYTES_MAX => {
-                text_bytes += 1 + part.len();
-                kept.push(part);
-            }
-            (ReplyItem::Bytes(_) | ReplyItem::Oversized(_), _) => parts = None,
-            (other, _) => return Err(unexpected(&other, "the read of a collection")),
-        }
-    }
-    Ok(parts)
 }

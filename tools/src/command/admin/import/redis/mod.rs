@@ -4,12 +4,13 @@
 //! about a key that moves to a server which was scanned before. So the servers are asked for their state before and
 //! after, and the import fails if that has changed.
 //!
-//! Invariant: only commands that read are sent, and `MULTI` and `EXEC` around them.
+//! Invariant: only commands that read are sent, and `WATCH`, `MULTI` and `EXEC` around them.
 
 mod collection;
 mod keys;
 mod replies;
 mod servers;
+mod snapshot;
 
 use anyhow::{Result, ensure};
 use ringraft_bench::SourceServer;
@@ -42,7 +43,7 @@ pub(super) fn read(source: &SourceServer, own_addresses: &[String], sink: &mut S
 
 fn scan(mut server: RedisReader, sink: &mut Sink) -> Result<()> {
     let pattern = pattern_of(&sink.prefix);
-    let reader = KeyReader::for_server(&mut server)?;
+    let mut reader = KeyReader::for_server(&mut server)?;
 
     let mut cursor = b"0".to_vec();
     loop {

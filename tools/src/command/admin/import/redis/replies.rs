@@ -45,7 +45,7 @@ pub(super) fn unexpected(item: &ReplyItem, command: &str) -> anyhow::Error {
     if ["MOVED ", "ASK ", "TRYAGAIN "].iter().any(|redirect| text.starts_with(redirect)) {
         anyhow!(SLOTS_HAVE_MOVED)
     } else if is_forbidden(text) {
-        anyhow!("{command}: {text}: it needs `+@read +multi +exec +select +info +cluster|nodes`, and all these keys")
+        anyhow!("{command}: {text}: it needs `+@read +multi +exec +watch +select +info +cluster|nodes`, and these keys")
     } else {
         anyhow!("{command}: {text}")
     }

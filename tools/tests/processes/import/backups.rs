@@ -1,13 +1,15 @@
 //! Imports from backups: a prefix comes back, and a bad file or a bad target changes nothing.
 
-use std::fs;
+use std::fs::{self, File, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
 
 use ringraft_client::tokio::token_key;
 use ringraft_client::wire::{Consistency, Operation};
 use ringraft_engine::snapshot::{BLOCK_BYTES, BackupPart, BackupReader};
 use ringraft_net::keys::LEASE_SUFFIX;
 
-use super::{Target, bytes};
+use super::{TIMEOUT, Target, bytes};
+use crate::harness::eventually;
 use crate::users::Secured;
 
 impl Target {
@@ -44,6 +46,72 @@ fn a_deleted_prefix_comes_back_and_no_other_key_changes() {
     let piped = format!("sh -c 'cat all.backup | {}'", target.line("import - --prefix a/ --mirror"));
     assert_eq!(target.lab.run(&piped).stdout, "keys: 4 written, 1 deleted\n");
     assert_eq!((target.ask("GET a/2"), target.get("a/3"), target.ask("GET b")), (bytes("two"), None, bytes("newer")));
+}
+
+#[test]
+fn a_key_that_has_ended_since_the_backup_counts_as_expired() {
+    let target = Target::start(&[]);
+    target.ask("SET long lived EX 9000");
+
+    // On a slow machine, the key may end before the backup has it.
+    let mut seconds = 1;
+    loop {
+        target.ask(&format!("SET short lived EX {seconds}"));
+        target.back_up();
+        if target.get("short").is_some() {
+            break;
+        }
+        fs::remove_file(target.lab.dir.path().join("all.backup")).unwrap();
+        seconds *= 2;
+    }
+    eventually(TIMEOUT, || target.get("short").is_none().then_some(())).expect("the key ends");
+
+    for flag in ["--dry-run", ""] {
+        target.assert_counts(&format!("all.backup --mirror {flag}"), 0, &[("written", 1), ("expired", 1)]);
+    }
+    assert_eq!((target.get("short"), target.ask("GET long")), (None, bytes("lived")));
+}
+
+#[test]
+#[ignore = "needs faketime"]
+fn a_clock_that_is_ahead_loses_no_key() {
+    let target = Target::start(&[]);
+    target.ask("SET login ada EX 9000");
+    let end_ms = target.number("PEXPIRETIME login");
+    target.back_up();
+
+    let import = |flag: &str| {
+        let line = target.line(&format!("import all.backup --mirror {flag}"));
+        target.lab.run(&format!("faketime -m --exclude-monotonic -f +1d {line}")).stdout
+    };
+
+    // The guess of the dry run shows that the clock is wrong.
+    assert!(import("--dry-run").contains("1 expired"));
+    assert_eq!(import(""), "keys: 1 written\n");
+    assert_eq!(target.number("PEXPIRETIME login"), end_ms);
+}
+
+#[test]
+fn standard_input_may_be_a_file_that_the_user_cannot_open() {
+    let target = Target::start(&[]);
+    target.ask("SET key value");
+    target.back_up();
+    target.ask("DEL key");
+
+    let path = target.lab.dir.path().join("all.backup");
+    let input = File::open(&path).unwrap();
+    input.set_permissions(Permissions::from_mode(0o000)).unwrap();
+
+    // Root opens any file, unless it gives these capabilities up.
+    let is_root = File::open(&path).is_ok();
+    let unprivileged = if is_root { "setpriv --bounding-set=-dac_override,-dac_read_search" } else { "" };
+    let refused = target.lab.run(&format!("{unprivileged} {}", target.line("import all.backup"))).stderr;
+    assert!(refused.contains("all.backup: Permission denied"), "{refused}");
+
+    let line = format!("{unprivileged} {}", target.line("import -"));
+    let output = target.lab.command(&line).stdin(input).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(target.ask("GET key"), bytes("value"));
 }
 
 /// The same groups, under the head of a partial backup.
@@ -105,6 +173,26 @@ fn a_lock_comes_back_with_its_end_and_without_its_token() {
     target.assert_counts("all.backup", 0, &[("written", 2), ("lock_keys", 2)]);
     assert_eq!(keys.map(|key| target.get(key).is_some()), [true, false, false, true]);
     assert!(target.number("TTL job") > 0);
+}
+
+#[test]
+fn only_the_locks_of_the_prefix_count_towards_their_bound() {
+    let target = Target::start(&[]);
+    let put = |key: Vec<u8>| Operation::Put { key, value: b"me".to_vec() };
+    let lease = |name: &str| [&token_key(name.as_bytes()).unwrap()[..], LEASE_SUFFIX].concat();
+    for part in 0..100 {
+        let leases = (0..1_000).map(|number| put(lease(&format!("{{t}}many/{part}/{number}"))));
+        target.client.request(leases.collect(), Consistency::Linearizable).unwrap();
+    }
+    let lock = [b"{t}one".to_vec(), token_key(b"{t}one").unwrap(), lease("{t}one")];
+    target.client.request(lock.map(put).into(), Consistency::Linearizable).unwrap();
+    target.back_up();
+
+    let said = target.import("all.backup --mirror", 1).stderr;
+    assert!(said.contains("100001 locks are held") && said.contains("nothing was changed"), "{said}");
+    target.assert_counts("all.backup --keep-existing --prefix {t}one", 0, &[("kept", 1), ("lock_keys", 2)]);
+    target.assert_counts("all.backup --keep-existing --prefix {t}one:token:", 0, &[("kept", 0), ("lock_keys", 1)]);
+    target.assert_counts("all.backup --keep-existing --prefix {t}many/", 0, &[("kept", 0), ("lock_keys", 100_000)]);
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! Imports from a real Valkey, alone and as a secured cluster, and from a real Redis.
 
-use std::io::Read as _;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use ringraft_client::Value;
+use ringraft_load::targets::access::Access;
+use ringraft_load::targets::redis_reader::{RedisReader, ReplyItem};
 use ringraft_net::slots::slot;
 use ringraft_tools::ports;
 
@@ -13,7 +14,64 @@ use crate::load_rivals::REDIS_TLS;
 
 const LOCAL: &str = "--bind 127.0.0.1 --save '' --enable-debug-command yes";
 /// A user who can write nothing, with the permissions that the manual names.
-const READER: &str = "--user alice on '>hunter2' '~*' +@read +multi +exec +select +info '+cluster|nodes'";
+const READER: &str = "--user alice on '>hunter2' '~*' +@read +multi +exec +watch +select +info '+cluster|nodes'";
+
+/// One server, and a cluster to import it into.
+struct Single {
+    target: Target,
+    system: &'static str,
+    /// The next port is reserved too, and nothing listens there.
+    port: u16,
+}
+
+impl Single {
+    /// `system` is `valkey` or `redis`.
+    fn start(system: &'static str) -> Self {
+        let (mut target, port) = (Target::start(&[]), ports::free_run(2).expect("ports"));
+        target.lab.start(&format!("{system}-server {LOCAL} --port {port} {READER}"), port);
+        Self { target, system, port }
+    }
+
+    fn cli(&self, words: &str) -> String {
+        self.target.lab.tool(&format!("{}-cli -p {} {words}", self.system, self.port)).trim().to_owned()
+    }
+
+    fn source(&self, flags: &str) -> String {
+        format!("redis://alice:hunter2@127.0.0.1:{} {flags}", self.port)
+    }
+}
+
+/// The command that adds streams with long names in the slot of `b`.
+fn add_streams(count: usize) -> String {
+    let name = format!("{{b}}{}", "s".repeat(100));
+    format!(r#"eval "for n = 1, {count} do redis.call('XADD', KEYS[1] .. n, '*', 'a', 1) end" 1 {name}"#)
+}
+
+/// An import that is held up within its scan, because the names of streams fill the pipe of standard error.
+struct HeldImport(Child);
+
+impl HeldImport {
+    /// `cli` runs a command on the server that gets the streams.
+    fn start(target: &Target, arguments: &str, cli: impl Fn(&str) -> String) -> Self {
+        cli(&add_streams(20_000));
+        let mut command = target.lab.command(&target.line(&format!("import {arguments}")));
+        let import = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("env runs");
+
+        let has_begun = || cli("info commandstats").contains("cmdstat_scan").then_some(());
+        eventually(TIMEOUT, has_begun).expect("the scan begins");
+        Self(import)
+    }
+
+    /// Lets it run to its end. Returns its output, and the last line of its standard error.
+    fn finish(self) -> (String, String) {
+        let output = self.0.wait_with_output().expect("the import ends");
+        assert_eq!(output.status.code(), Some(1));
+
+        let said = String::from_utf8_lossy(&output.stderr);
+        let last = said.lines().last().expect("a message");
+        (String::from_utf8_lossy(&output.stdout).into_owned(), last.to_owned())
+    }
+}
 
 /// Fills a server with each type, and imports it three times. `system` is `valkey` or `redis`.
 fn every_type_arrives_and_a_mirror_deletes(system: &str) {
@@ -110,6 +168,140 @@ fn what_cannot_be_stored_is_named() {
     assert_eq!((target.ask("GET elsewhere"), target.get("session")), (bytes("2"), None));
 }
 
+#[test]
+#[ignore = "needs valkey-server"]
+fn a_mirror_keeps_the_older_value_of_a_key_that_is_left_out() {
+    let single = Single::start("valkey");
+    let target = &single.target;
+    single.cli("setrange grown 1048576 x");
+    single.cli("xadd events * a 1");
+    for key in ["grown", "events", "extra"] {
+        target.ask(&format!("SET {key} older"));
+    }
+
+    for flags in ["--mirror --dry-run", "--mirror"] {
+        target.assert_counts(&single.source(flags), 1, &[("left_out", 2), ("deleted", 1)]);
+    }
+    assert_eq!(["grown", "events", "extra"].map(|key| target.get(key).is_some()), [true, true, false]);
+
+    // These names have 20 MB, which is more than a mirror remembers.
+    single.cli(r#"eval "for n = 1, 5000 do redis.call('XADD', string.rep('s', 4000) .. n, '*', 'a', 1) end" 0"#);
+    target.ask("SET extra older");
+    let said = target.import(&single.source("--mirror"), 1).stderr;
+    assert!(said.contains("--mirror deletes nothing: 5002 keys are left out"));
+    assert_eq!(["grown", "events", "extra"].map(|key| target.get(key).is_some()), [true; 3]);
+}
+
+#[test]
+#[ignore = "needs valkey-server"]
+fn the_check_of_the_clock_gives_no_end_to_the_value_of_a_client() {
+    let single = Single::start("valkey");
+    let target = &single.target;
+    single.cli("set login imported ex 9000");
+
+    // The client overwrites the key as soon as it is there, which is while the import asks for its times.
+    let line = target.line(&format!("import {}", single.source("")));
+    let mut import = target.lab.command(&line).stdout(Stdio::null()).spawn().unwrap();
+    loop {
+        let has_ended = import.try_wait().unwrap().is_some();
+        if target.ask("SET login newer XX") != Value::Null {
+            break;
+        }
+        assert!(!has_ended, "the import has not written the key");
+    }
+
+    assert!(import.wait().unwrap().success());
+    assert_eq!((target.ask("GET login"), target.number("TTL login")), (bytes("newer"), -1));
+}
+
+#[test]
+#[ignore = "needs valkey-server"]
+fn kept_keys_without_an_end_are_not_tried_one_by_one() {
+    let single = Single::start("valkey");
+    let target = &single.target;
+    single.cli("debug populate 3000 {t}");
+    target.assert_counts(&single.source(""), 0, &[("written", 3_000)]);
+    single.cli(r#"eval "for n = 0, 3000 do redis.call('SET', '{t}:' .. n, 'newer', 'EX', 9000) end" 0"#);
+
+    // Each write that waits for the one before it is an entry of the log.
+    let log_index = || target.client.get("{t}").unwrap().position.index;
+    let index_before = log_index();
+    target.assert_counts(&single.source("--keep-existing"), 0, &[("written", 1), ("kept", 3_000)]);
+    assert!(log_index() - index_before < 1_000);
+    assert!(target.number("TTL {t}:0") == -1 && target.number("TTL {t}:3000") > 0);
+}
+
+#[test]
+#[ignore = "needs valkey-server"]
+fn keys_that_end_while_they_wait_do_not_count_as_written() {
+    let single = Single::start("valkey");
+
+    // These are too few to fill a batch, so none is sent before the scan has ended.
+    single.cli(r#"eval "for n = 1, 500 do redis.call('SET', n, 'short', 'EX', 3) end" 0"#);
+    let import = HeldImport::start(&single.target, &single.source(""), |words| single.cli(words));
+    eventually(TIMEOUT, || (single.cli("exists 500") == "0").then_some(())).expect("the keys end");
+
+    let (counts, _) = import.finish();
+    assert!(counts.starts_with("keys: 0 written"), "{counts}");
+}
+
+#[test]
+#[ignore = "needs valkey-server and redis-server"]
+fn a_server_at_its_memory_limit_is_imported() {
+    for system in ["redis", "valkey"] {
+        let single = Single::start(system);
+        for words in ["debug populate 3000", "hset user name ada", "expire user 9000", "config set maxmemory 1"] {
+            single.cli(words);
+        }
+        assert!(single.cli("set one more").starts_with("OOM"));
+
+        let target = &single.target;
+        target.assert_counts(&single.source(""), 0, &[("written", 3_001)]);
+        assert_eq!((target.ask("HGET user name"), target.ask("GET key:7")), (bytes("ada"), bytes("value:7")));
+        assert!(target.number("TTL user") > 0);
+    }
+}
+
+#[test]
+#[ignore = "needs redis-server"]
+fn an_empty_transaction_on_a_full_server_tells_whether_a_watched_key_has_changed() {
+    let single = Single::start("redis");
+    single.cli("set key value");
+    single.cli("config set maxmemory 1");
+    let mut server = RedisReader::connect(&format!("127.0.0.1:{}", single.port), &Access::default()).unwrap();
+    let mut ask = |words: &[&[u8]]| {
+        server.queue(words);
+        server.next_item().unwrap()
+    };
+
+    for (meanwhile, expected) in [("get key", ReplyItem::Array(0)), ("del key", ReplyItem::Null)] {
+        ask(&[b"WATCH", b"key"]);
+        single.cli(meanwhile);
+        ask(&[b"MULTI"]);
+        assert_eq!(ask(&[b"EXEC"]), expected);
+    }
+}
+
+#[test]
+#[ignore = "needs valkey-server"]
+fn a_mirror_deletes_nothing_if_a_single_server_fails_over() {
+    for field in ["role", "master_replid"] {
+        let single = Single::start("valkey");
+        single.target.ask("SET extra stays");
+        let import = HeldImport::start(&single.target, &single.source("--mirror"), |words| single.cli(words));
+
+        // A server that is a master again has begun another history.
+        single.cli(&format!("replicaof 127.0.0.1 {}", single.port + 1));
+        if field == "master_replid" {
+            single.cli("replicaof no one");
+        }
+
+        let (_, last) = import.finish();
+        assert!(last.contains(&format!("keys may be missing: its {field} was")), "{last}");
+        assert_eq!(single.target.ask("GET extra"), bytes("stays"));
+    }
+}
+
 /// Two masters with a password and TLS, each with half of the slots.
 struct SecuredPair {
     target: Target,
@@ -118,24 +310,32 @@ struct SecuredPair {
 
 impl SecuredPair {
     fn start() -> Self {
-        let (mut target, first) = (Target::start(&[]), ports::free_run(4).expect("ports"));
+        let (target, first) = (Target::start(&[]), ports::free_run(4).expect("ports"));
         let ports = [first, first + 1];
-        for port in ports {
-            let cluster =
-                format!("--cluster-enabled yes --cluster-config-file {port}.conf --cluster-port {}", port + 2);
-            let tls = format!("--port 0 --tls-port {port} --tls-cluster yes --tls-auth-clients no {REDIS_TLS}");
-            target.lab.start(&format!("valkey-server {LOCAL} {cluster} {tls} --requirepass hunter2 {READER}"), port);
+        let mut pair = Self { target, ports };
+        for node in [0, 1] {
+            pair.start_node(node);
         }
 
-        let pair = Self { target, ports };
         for (node, slots) in ["0 8191", "8192 16383"].into_iter().enumerate() {
             pair.cli(node, &format!("cluster set-config-epoch {}", node + 1));
             pair.cli(node, &format!("cluster addslotsrange {slots}"));
         }
         pair.cli(0, &format!("cluster meet 127.0.0.1 {} {}", ports[1], ports[1] + 2));
-        let is_ready = |node| pair.cli(node, "cluster info").contains("state:ok");
-        eventually(TIMEOUT, || (is_ready(0) && is_ready(1)).then_some(())).expect("the nodes meet");
+        pair.wait_until_ready();
         pair
+    }
+
+    fn start_node(&mut self, node: usize) {
+        let port = self.ports[node];
+        let cluster = format!("--cluster-enabled yes --cluster-config-file {port}.conf --cluster-port {}", port + 2);
+        let tls = format!("--port 0 --tls-port {port} --tls-cluster yes --tls-auth-clients no {REDIS_TLS}");
+        self.target.lab.start(&format!("valkey-server {LOCAL} {cluster} {tls} --requirepass hunter2 {READER}"), port);
+    }
+
+    fn wait_until_ready(&self) {
+        let is_ready = |node| self.cli(node, "cluster info").contains("state:ok");
+        eventually(TIMEOUT, || (is_ready(0) && is_ready(1)).then_some(())).expect("the nodes meet");
     }
 
     fn cli(&self, node: usize, words: &str) -> String {
@@ -175,24 +375,34 @@ fn a_secured_cluster_is_read_from_all_its_masters() {
 fn a_mirror_deletes_nothing_if_a_slot_moves_during_the_scan() {
     let pair = SecuredPair::start();
     pair.target.ask("SET extra stays");
-
-    // The names of these streams fill the pipe of standard error, which holds the import up within its scan.
-    let name = format!("{{b}}{}", "s".repeat(100));
-    pair.cli(0, &format!(r#"eval "for n = 1, 20000 do redis.call('XADD', KEYS[1] .. n, '*', 'a', 1) end" 1 {name}"#));
-    let line = pair.target.line(&format!("import {} --mirror", pair.source("hunter2@")));
-    let mut import = pair.target.lab.command(&line).stderr(Stdio::piped()).spawn().unwrap();
-    let has_begun = || pair.cli(0, "info commandstats").contains("cmdstat_scan").then_some(());
-    eventually(TIMEOUT, has_begun).expect("the scan begins");
+    let arguments = format!("{} --mirror", pair.source("hunter2@"));
+    let import = HeldImport::start(&pair.target, &arguments, |words| pair.cli(0, words));
 
     let (moved, new_owner) = (slot(b"a"), pair.cli(0, "cluster myid"));
     for node in [1, 0] {
         assert_eq!(pair.cli(node, &format!("cluster setslot {moved} node {new_owner}")), "OK");
     }
 
-    let mut said = String::new();
-    import.stderr.take().unwrap().read_to_string(&mut said).unwrap();
-    assert_eq!(import.wait().unwrap().code(), Some(1));
-    let last = said.lines().last().unwrap();
+    let (_, last) = import.finish();
     assert!(last.contains("slots of the source have moved"), "{last}");
+    assert_eq!(pair.target.ask("GET extra"), bytes("stays"));
+}
+
+#[test]
+#[ignore = "needs valkey-server"]
+fn a_mirror_deletes_nothing_if_a_master_restarts_empty() {
+    let mut pair = SecuredPair::start();
+    pair.cli(1, "set a lost");
+    pair.target.ask("SET extra stays");
+    let arguments = format!("{} --mirror", pair.source("hunter2@"));
+    let import = HeldImport::start(&pair.target, &arguments, |words| pair.cli(0, words));
+
+    // If the other master comes first, its scan is over by now. So the restart breaks no connection that is in use.
+    pair.cli(1, "shutdown nosave");
+    pair.start_node(1);
+    pair.wait_until_ready();
+
+    let (_, last) = import.finish();
+    assert!(last.contains("keys may be missing: its run_id was"), "{last}");
     assert_eq!(pair.target.ask("GET extra"), bytes("stays"));
 }

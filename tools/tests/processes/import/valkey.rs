@@ -194,7 +194,7 @@ fn a_mirror_keeps_the_older_value_of_a_key_that_is_left_out() {
 
 #[test]
 #[ignore = "needs valkey-server"]
-fn the_check_of_the_clock_gives_no_end_to_the_value_of_a_client() {
+fn the_check_of_the_clock_leaves_the_end_of_a_newer_value_alone() {
     let single = Single::start("valkey");
     let target = &single.target;
     single.cli("set login imported ex 9000");
@@ -204,14 +204,14 @@ fn the_check_of_the_clock_gives_no_end_to_the_value_of_a_client() {
     let mut import = target.lab.command(&line).stdout(Stdio::null()).spawn().unwrap();
     loop {
         let has_ended = import.try_wait().unwrap().is_some();
-        if target.ask("SET login newer XX") != Value::Null {
+        if target.ask("SET login newer XX PXAT 9000000000000") != Value::Null {
             break;
         }
         assert!(!has_ended, "the import has not written the key");
     }
 
     assert!(import.wait().unwrap().success());
-    assert_eq!((target.ask("GET login"), target.number("TTL login")), (bytes("newer"), -1));
+    assert_eq!((target.ask("GET login"), target.number("PEXPIRETIME login")), (bytes("newer"), 9_000_000_000_000));
 }
 
 #[test]
@@ -221,13 +221,16 @@ fn kept_keys_without_an_end_are_not_tried_one_by_one() {
     let target = &single.target;
     single.cli("debug populate 3000 {t}");
     target.assert_counts(&single.source(""), 0, &[("written", 3_000)]);
-    single.cli(r#"eval "for n = 0, 3000 do redis.call('SET', '{t}:' .. n, 'newer', 'EX', 9000) end" 0"#);
+    single.cli(r#"eval "for n = 0, 2999 do redis.call('SET', '{t}:' .. n, 'newer', 'EX', 9000) end" 0"#);
 
     // Each write that waits for the one before it is an entry of the log.
     let log_index = || target.client.get("{t}").unwrap().position.index;
     let index_before = log_index();
-    target.assert_counts(&single.source("--keep-existing"), 0, &[("written", 1), ("kept", 3_000)]);
+    target.assert_counts(&single.source("--keep-existing"), 0, &[("written", 0), ("kept", 3_000)]);
     assert!(log_index() - index_before < 1_000);
+
+    single.cli("set {t}:3000 absent ex 9000");
+    target.assert_counts(&single.source("--keep-existing"), 0, &[("written", 1), ("kept", 3_000)]);
     assert!(target.number("TTL {t}:0") == -1 && target.number("TTL {t}:3000") > 0);
 }
 

@@ -46,6 +46,9 @@ fn a_deleted_prefix_comes_back_and_no_other_key_changes() {
     let piped = format!("sh -c 'cat all.backup | {}'", target.line("import - --prefix a/ --mirror"));
     assert_eq!(target.lab.run(&piped).stdout, "keys: 4 written, 1 deleted\n");
     assert_eq!((target.ask("GET a/2"), target.get("a/3"), target.ask("GET b")), (bytes("two"), None, bytes("newer")));
+
+    let mistyped = target.lab.run(&target.line("import all.backup --prefix aa/"));
+    assert!(mistyped.stderr.contains("the source has no key with this prefix"), "{}", mistyped.stderr);
 }
 
 #[test]

@@ -36,16 +36,23 @@ pub(super) fn copy_groups(
 
     let mut attempts = Attempts::new(leader_timeout.as_micros() as u64);
     let mut last_setback = None;
+    progress.set_activity("waiting for the leaders");
     loop {
         let Err(error) = copies.attempt(&attempts, &topology) else { return Ok(copies.paused) };
         let setback: Setback = error.downcast()?;
 
         let Some(delay_us) = attempts.after(&setback, copies.now_us()) else { return Err(setback.into()) };
-        copies.out.go_back(&first_begins).with_context(|| setback.to_string())?;
+        copies
+            .out
+            .go_back(&first_begins)
+            .with_context(|| format!("the backup has failed, discard its output: {setback}"))?;
         if last_setback.as_ref() != Some(&setback) {
             progress.print(&format!("trying again: {setback}"));
         }
         last_setback = Some(setback);
+        progress.end_groups();
+        progress.set_written(0);
+        progress.set_activity("waiting for the leaders");
 
         // Nodes may have joined or left. If none answers, the next attempt says so.
         thread::sleep(Duration::from_micros(delay_us));
@@ -73,9 +80,6 @@ impl Copies<'_> {
 
     /// Makes one attempt. Another one can help only if the error is a [`Setback`].
     fn attempt(&mut self, attempts: &Attempts, topology: &Topology) -> Result<()> {
-        self.progress.end_groups();
-        self.progress.set_activity("waiting for the leaders");
-
         let mut links = Links::open(&topology.nodes)?;
         let cut = attempts.begin(topology.groups, links.shards());
         let files = self.take_snapshots(cut, topology.groups, &mut links)?;

@@ -98,6 +98,7 @@ fn serve(id: ShardId, address: Result<String, String>, requests: &Receiver<Admin
             Ok(Err(ConnectionError::Closed)) if number == 0 => {
                 Err(String::from("it does not understand the request: if it runs 0.1.4, finish the upgrade first"))
             }
+            Ok(Err(ConnectionError::TimedOut)) => Err(format!("no answer within {} s", SILENCE.as_secs())),
             Ok(Err(error)) => Err(error.to_string()),
             Err(problem) => Err(problem.clone()),
         };

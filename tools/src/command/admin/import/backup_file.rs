@@ -17,6 +17,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use ringraft_client::internal::owning_token_key;
 use ringraft_engine::host::CheckedBackup;
 use ringraft_engine::host::restore::RestoreError;
+use ringraft_engine::snapshot::BackupError;
 use ringraft_net::keys::LEASE_SUFFIX;
 
 use super::found::{End, Entry, Found, Sink};
@@ -26,6 +27,8 @@ const LOCKS_MAX: usize = 100_000;
 
 /// Passes the keys with the prefix to `sink`.
 pub(super) fn read(file: File, sink: &mut Sink) -> Result<()> {
+    ensure!(!file.metadata()?.is_dir(), "it is a directory: give a file that `ringraft backup` has written");
+
     // With `sudo -u USER ringraft import - < FILE`, the shell has opened a file that this user may not open again.
     let can_reopen = file.metadata()?.is_file() && File::open(path_of(&file)).is_ok();
     let file = if can_reopen { file } else { spooled(file, sink)? };
@@ -92,6 +95,9 @@ fn spooled(mut input: File, sink: &Sink) -> Result<File> {
 /// The error without the path that was read, and without the remedies that only a restore has.
 fn described(error: RestoreError) -> anyhow::Error {
     match error {
+        RestoreError::Backup { error: error @ BackupError::Other, .. } => {
+            anyhow!("{error}: decompress a backup first, and give an export to `ringraft put-batch`")
+        }
         RestoreError::Backup { error, .. } => error.into(),
         RestoreError::Io { error, .. } => error.into(),
         RestoreError::PartMissing { .. } | RestoreError::Incomplete { .. } => anyhow!(

@@ -134,7 +134,9 @@ async fn copy(arguments: &Import, source: Source, client: &Client, report: &mut 
     let own_addresses: Vec<String> = cluster.addresses.into_values().collect();
     let reading = thread::Builder::new().spawn(move || source.read(sink, &own_addresses))?;
 
+    let mut has_found_any = false;
     while let Some(batch) = batches.recv().await {
+        has_found_any |= !batch.is_empty();
         for found in batch {
             match found {
                 Found::Entry(entry) => writer.add(entry, report).await?,
@@ -146,6 +148,15 @@ async fn copy(arguments: &Import, source: Source, client: &Client, report: &mut 
     }
     writer.finish(report).await?;
     reading.join().map_err(|_| anyhow!("the thread that reads the source has failed"))??;
+
+    // That is most often a mistyped prefix, or the wrong backup.
+    if !has_found_any {
+        report.warn(if prefix.is_empty() {
+            "the source has no keys"
+        } else {
+            "the source has no key with this prefix"
+        });
+    }
 
     match mirror {
         Some(mirror) => mirror.finish(limits, arguments.dry_run, report).await,

@@ -66,7 +66,7 @@ impl StoppedNode {
     /// # Errors
     /// `promises.json` is damaged or cannot be read.
     pub fn holds_lost_writes(&self, shard: u16) -> Result<bool, RepairError> {
-        Ok(promises::read(&self.layout.data)?.keeps_copy(self.config.id, shard, self.shards()))
+        Ok(promises::read(&self.layout.data)?.keeps_copy(self.identity.node(), shard, self.shards()))
     }
 
     /// Locks the node. `wal_directory` is needed if the log is outside the data directory.

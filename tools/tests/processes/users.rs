@@ -265,8 +265,10 @@ fn with_permissions_off_a_removed_user_is_refused_and_the_status_says_who_is_not
 #[test]
 fn a_configuration_without_tls_fails_its_check_where_permissions_are_on() {
     let secured = Secured::start();
+    secured.allows("admin", "access user admin --role admin");
+    secured.allows("admin", "access on");
     let access = secured.cluster.data_directory(1).join("access.json");
-    let is_stored = || std::fs::read_to_string(&access).ok().filter(|text| text.contains("ada"));
+    let is_stored = || std::fs::read_to_string(&access).ok().filter(|text| text.contains(r#""enforced":true"#));
     eventually(TIMEOUT, is_stored).expect("the users are stored");
 
     let mut check = Command::new(binary());

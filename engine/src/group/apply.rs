@@ -191,6 +191,12 @@ impl AppliedState {
         self.catch_up.has_caught_up_once() && !self.machine.is_hollow()
     }
 
+    /// Whether this replica answers stale reads without a bound. It goes on with that while it repairs an older copy,
+    /// which takes for as long as another node is away.
+    pub(super) fn answers_stale_reads(&self) -> bool {
+        self.catch_up.allows_stale_reads() && !self.machine.is_hollow()
+    }
+
     /// Whether this replica has applied everything that was committed before it started or last began to lead.
     pub(super) fn has_caught_up(&self) -> bool {
         self.catch_up.is_reached(self.last_applied()) && !self.machine.is_hollow()

@@ -53,6 +53,8 @@ pub(super) struct CatchUp {
     first_commit: Option<FirstCommit>,
     /// The replica has reached a target since it started.
     has_caught_up_once: bool,
+    /// It had done so before it found that its log is an older copy.
+    had_caught_up: bool,
 }
 
 impl CatchUp {
@@ -63,6 +65,16 @@ impl CatchUp {
 
     pub(super) fn has_caught_up_once(&self) -> bool {
         self.has_caught_up_once
+    }
+
+    /// Whether the state is recent enough for a stale read. That of an older copy is old, but it was committed.
+    pub(super) fn allows_stale_reads(&self) -> bool {
+        self.has_caught_up_once || self.had_caught_up
+    }
+
+    /// Begins again, because the log has turned out to be an older copy.
+    pub(super) fn begin_again(&mut self) {
+        *self = Self { had_caught_up: self.allows_stale_reads(), ..Self::default() };
     }
 
     /// Whether the replica has never caught up, and lacks the real commit index of the leader of `term`.

@@ -737,10 +737,15 @@ impl Group {
 
 /// A log that cannot be trusted (`shard/witness/`).
 impl Group {
-    /// Stops leading and serving, until a leader has shown that this replica has caught up.
-    pub(crate) fn withdraw(&mut self, io: &mut Io) {
+    /// Stops leading and serving, until a leader has shown that this replica has caught up. Stale reads go on,
+    /// unless the state `is_contradicted`, and may hold writes that the others have lost.
+    pub(crate) fn withdraw(&mut self, is_contradicted: bool, io: &mut Io) {
         self.replication.core.step_down();
-        self.state.catch_up = CatchUp::default();
+        if is_contradicted {
+            self.state.catch_up = CatchUp::default();
+        } else {
+            self.state.catch_up.begin_again();
+        }
         self.advance(Input::Nothing, io);
     }
 

@@ -100,6 +100,7 @@ impl Inspector<'_> {
             durable_index: self.durable_index,
             state_hash: self.state.machine.digest().hash,
             waiting: self.waiting,
+            answers_stale_reads: self.state.answers_stale_reads(),
             serving: self.state.is_serving(),
         }
     }

@@ -33,6 +33,8 @@ pub struct GroupView {
     pub waiting: usize,
     /// Whether it has applied what was committed before its start.
     pub serving: bool,
+    /// Whether it answers stale reads.
+    pub answers_stale_reads: bool,
 }
 
 /// The members of a group, as one replica knows them.

@@ -83,7 +83,8 @@ impl Shard {
 
     fn withdraw(&mut self) {
         self.update_ports();
-        self.groups.for_each(|group| group.withdraw(&mut self.io));
+        let is_contradicted = self.conflict().is_some();
+        self.groups.for_each(|group| group.withdraw(is_contradicted, &mut self.io));
     }
 
     /// Tells the ports whether the replicas may lead and send, and which position goes with their messages.

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use ringraft_engine::ports::promise_record::PromiseRecord;
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::shard::board::{NodeBoard, Save};
-use ringraft_net::wire::{LogPosition, PROTOCOL_VERSION, Testimony};
+use ringraft_net::wire::{Consistency, LogPosition, PROTOCOL_VERSION, Request, Testimony};
 use ringraft_raft::NodeId;
 
-use crate::cluster::{Cluster, Node, group_of, put, start_with};
+use crate::cluster::{Cluster, Node, get, group_of, put, start_with, value};
 use crate::snapshots::{eager, write};
 
 /// The election timeout of the test cluster.
@@ -83,6 +83,20 @@ fn a_late_witness_is_believed_although_the_log_has_grown_past_what_it_remembers(
 
     link(&mut cluster, follower, third, remembered);
     assert!(is_asking(&cluster, follower));
+}
+
+#[test]
+fn stale_reads_go_on_after_a_late_witness() {
+    let (mut cluster, [follower, leader, third]) = with_a_restarted_follower();
+    let remembered = position(&cluster, follower, 1);
+    link(&mut cluster, follower, leader, None);
+    cluster.tick(TIMEOUT_TICKS + 2);
+    assert!(cluster.ask(leader, &put("key", "value")).is_some());
+    cluster.tick(4);
+
+    link(&mut cluster, follower, third, remembered);
+    assert!(is_asking(&cluster, follower) && !cluster.status(follower, 0).serving);
+    assert_eq!(cluster.ask(follower, &Request { consistency: Consistency::Stale, ..get("key") }), value("value"));
 }
 
 #[test]

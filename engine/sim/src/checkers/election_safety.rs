@@ -57,6 +57,7 @@ mod tests {
             state_hash: 0,
             waiting: 0,
             serving: false,
+            answers_stale_reads: false,
         }
     }
 

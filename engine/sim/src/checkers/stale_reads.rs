@@ -25,7 +25,7 @@ impl StaleReads {
             for view in shards().flat_map(Shard::group_views) {
                 let (key, run) =
                     ((node_index, view.group), (chronicle.held_since_us(node_index, view.group), installed));
-                if view.serving {
+                if view.answers_stale_reads {
                     self.serving.insert(key, run);
                 } else if run.0.is_some() && view.base.index > 0 && before.get(&key) == Some(&run) {
                     let seen = format!("group {} on node {} has stopped to serve", view.group, node_index + 1);

@@ -39,5 +39,6 @@ pub(super) fn view(base: EntryId, commit_index: Index, last_index: Index) -> Gro
         state_hash: 0,
         waiting: 0,
         serving: true,
+        answers_stale_reads: true,
     }
 }

@@ -53,7 +53,7 @@ impl ReadServer<'_> {
                 self.answer(request, requester);
             }
             (Consistency::Linearizable | Consistency::Lease, _) => self.await_quorum(request, requester),
-            (Consistency::Stale, None) if self.state.is_serving() => self.answer(request, requester),
+            (Consistency::Stale, None) if self.state.answers_stale_reads() => self.answer(request, requester),
             (Consistency::Stale, None) => self.refuse_not_caught_up(requester),
             (Consistency::Stale, Some(bound_ms)) if self.is_fresh(bound_ms) => self.answer(request, requester),
             (Consistency::Follower | Consistency::Stale, _) => self.await_read_index(request, requester),

@@ -3,7 +3,7 @@
 //! The caller queues commands, and then takes their replies item by item. So a reply of a gigabyte passes through a
 //! buffer of one item.
 //!
-//! Invariants: no wait outlasts [`SILENCE_MAX`]; a string above [`STRING_BYTES_MAX`] is skipped, not held.
+//! Invariants: no wait outlasts `SILENCE_MAX`; a string above `STRING_BYTES_MAX` is skipped, not held.
 
 use std::io;
 use std::net::SocketAddr;

@@ -7,51 +7,20 @@
 //! - A key is deleted only at the version that was listed, so what a client writes meanwhile stays.
 //! - A key that was left out is not deleted: the source has it, and the cluster's value may be the only one that fits.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Result, bail};
 use ringraft_client::tokio::Client;
 use ringraft_net::keys::{key_behind, prefix_end};
-use ringraft_net::limits::KEY_BYTES_MAX;
 use ringraft_net::range_groups::groups_of_prefix;
 use ringraft_net::wire::items::{all_items, index_of_version};
 use ringraft_net::wire::{Consistency, Operation, OperationResult};
 
 use super::limits::{OPERATION_BYTES, TargetLimits};
 use super::report::Report;
+use super::spared::{SPARED_BYTES_MAX, SPARED_KEYS_MAX, SparedKeys};
 use crate::command::shared::client::explained;
 
 /// As a limit of a range, as many keys as a reply holds.
 const WHOLE_PAGE: u32 = 0;
-
-/// The bounds of the memory for the names of left-out keys.
-const SPARED_KEYS_MAX: usize = 100_000;
-const SPARED_BYTES_MAX: usize = 16 << 20;
-
-/// The names of the keys that were left out. By their versions, they look like keys that the source lacks.
-#[derive(Default)]
-pub(super) struct SparedKeys {
-    names: BTreeSet<Vec<u8>>,
-    bytes: usize,
-    /// Whether a name was beyond the bounds.
-    is_incomplete: bool,
-}
-
-impl SparedKeys {
-    pub(super) fn insert(&mut self, key: &[u8]) {
-        // No cluster has a key with a longer name.
-        if key.len() > KEY_BYTES_MAX || self.names.contains(key) {
-            return;
-        }
-
-        if self.names.len() == SPARED_KEYS_MAX || self.bytes + key.len() > SPARED_BYTES_MAX {
-            self.is_incomplete = true;
-            return;
-        }
-        self.bytes += key.len();
-        self.names.insert(key.to_vec());
-    }
-}
 
 /// A key of the cluster that the import has neither written nor left out.
 struct OlderKey {
@@ -145,7 +114,7 @@ impl Mirror {
             self.cursors.push(Cursor { group, index_before, start: key_behind(last.key) });
         }
         let older = items.iter().filter(|item| index_of_version(item.version) <= index_before);
-        let lacking = older.filter(|item| !spared.names.contains(item.key));
+        let lacking = older.filter(|item| !spared.contains(item.key));
         Ok(Some(lacking.map(|item| OlderKey { key: item.key.to_vec(), version: item.version }).collect()))
     }
 

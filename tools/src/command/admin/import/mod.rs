@@ -17,6 +17,7 @@ mod mirror;
 mod redis;
 mod report;
 mod source;
+mod spared;
 mod writer;
 
 use std::ffi::OsString;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use super::found::Entry;
-use super::mirror::SparedKeys;
+use super::spared::SparedKeys;
 use crate::command::shared::bytes::put_bytes;
 
 /// The time between two redraws of the live line.

@@ -46,7 +46,8 @@ impl Medium {
         let (mut batches, mut block) = (Vec::new(), 0);
         let is_there =
             |id| (0..self.files.len()).any(|file| header(file, 0).is_some_and(|first| first.segment_id == id));
-        // The log may end only with a batch whose oldest segment is still there. Any other loss is visible damage.
+        // The log may end only with a batch whose live segments are all still there; freed files are reused in any
+        // order. Any other loss is visible damage.
         let mut may_end_before = false;
         while let Some(found) = header(file, block).filter(|found| found.segment_id == segment_id) {
             let blocks = found.blocks(self.config.block_bytes) as usize;
@@ -54,7 +55,7 @@ impl Medium {
             let bytes = self.read(FileNumber(file as u32), offset, blocks * self.config.block_bytes);
             let end = HEADER_BYTES + found.body_length as usize;
             batches.push((block, may_end_before && bytes.get(HEADER_BYTES..end).is_some_and(holds_only_entries)));
-            may_end_before = is_there(segment_id - u64::from(found.live_segments));
+            may_end_before = (segment_id - u64::from(found.live_segments)..=segment_id).all(is_there);
             block += blocks;
         }
         Some((file, batches))

@@ -28,6 +28,10 @@ use crate::{
 };
 use alloc::{boxed::Box, vec::Vec};
 
+/// How often a candidate asks a silent voter within the shortest election timeout. More often would burden a shard whose
+/// thousands of groups all hold an election.
+const REQUESTS_PER_TIMEOUT: u32 = 4;
+
 impl RaftCore {
     /// Starts an election at once, as a timeout would: with a pre-vote, which a live leader's followers refuse.
     pub fn campaign(&mut self) {
@@ -51,6 +55,27 @@ impl RaftCore {
                 follower.leader = None; // even if this node cannot campaign
             }
             self.start_election();
+        } else if self.election_elapsed.is_multiple_of(self.config.election_ticks_min.div_ceil(REQUESTS_PER_TIMEOUT)) {
+            self.ask_silent_voters();
+        }
+    }
+
+    /// Repeats a candidate's request to the voters that have not answered (Raft 5.1). A link that was down or full for a
+    /// moment would otherwise cost the group a whole election timeout.
+    fn ask_silent_voters(&mut self) {
+        let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else { return };
+        let mut silent = self.other_voters();
+        silent.retain(|voter| tally.iter().all(|(answered, _)| answered != voter));
+
+        let (term, last) = (self.hard_state.current_term, self.log.last());
+        if matches!(self.role, RoleState::PreCandidate(_)) {
+            let request = Message::PreVote { term: term + 1, last };
+            self.outbox.messages.extend(silent.into_iter().map(|voter| (voter, request)));
+        } else if self.durable_hard_state == self.hard_state {
+            // Until the vote is durable, the first requests have not left. A leader that has asked for this election
+            // learns the new term from the answer to its next heartbeat, so no request needs to be forced again.
+            let request = Message::RequestVote { term, last, forced: false };
+            rules::request_votes_after_flush(&mut self.outbox, silent.into_iter().map(|voter| (voter, request)));
         }
     }
 
@@ -217,7 +242,9 @@ impl RaftCore {
         let free = rules::vote_is_free_for(self, candidate);
         let up_to_date = rules::log_is_up_to_date(last, self.log.last());
         let granted = term == current_term && free && up_to_date && rules::keeps_promises(self, last);
-        if granted {
+
+        // A repeated request restarts no timer, or a candidate that cannot hear would keep this node from campaigning.
+        if granted && self.hard_state.voted_for != Some(candidate) {
             self.hard_state.voted_for = Some(candidate);
             if !matches!(self.role, RoleState::Follower(_)) {
                 self.role = RoleState::Follower(Follower::default());

@@ -311,7 +311,10 @@ fn candidates_start_a_new_election_after_a_timeout() {
     solo.step(2, Message::PreVoteResponse { term: 6, granted: true });
     solo.ready();
     solo.flush();
-    solo.tick(20);
+    (0..20).find(|_| {
+        solo.tick(1);
+        solo.core.role() != Role::Candidate
+    });
     assert_eq!((solo.core.role(), solo.core.term()), (Role::PreCandidate, 6));
     assert_eq!(to(2, &solo.ready().messages), [Message::PreVote { term: 7, last: id(1, 1) }; 1]);
 }

@@ -9,6 +9,44 @@ use ringraft_raft::{
     Role,
 };
 
+// Lost messages.
+
+#[test]
+fn a_candidate_asks_the_silent_voters_again_before_its_timeout() {
+    let receivers = |messages: &[(NodeId, Message)]| messages.iter().map(|(to, _)| to.0).collect::<Vec<_>>();
+    let mut solo = Solo::new(5, 3, &[1]);
+    solo.core.campaign();
+    solo.ready();
+    solo.step(2, Message::PreVoteResponse { term: 4, granted: true });
+    solo.tick(3);
+    assert_eq!(receivers(&solo.ready().messages), [3, 4, 5]);
+
+    solo.step(3, Message::PreVoteResponse { term: 4, granted: true });
+    solo.tick(3);
+    solo.ready();
+    assert_eq!(receivers(&solo.flush()), [2, 3, 4, 5], "nothing is repeated while the vote is on no disk");
+
+    solo.step(2, Message::RequestVoteResponse { term: 4, granted: true });
+    solo.step(3, Message::RequestVoteResponse { term: 4, granted: false });
+    solo.tick(3);
+    solo.ready();
+    let repeated = solo.flush();
+    assert_eq!(receivers(&repeated), [4, 5]);
+    assert_eq!(repeated[0].1, Message::RequestVote { term: 4, last: id(1, 1), forced: false });
+}
+
+#[test]
+fn a_repeated_request_gets_the_vote_again_and_delays_no_election() {
+    let mut solo = Solo::new(3, 3, &[1]);
+    for _ in 0..20 {
+        solo.step(2, Message::RequestVote { term: 4, last: id(1, 1), forced: true });
+        solo.ready();
+        assert_eq!(vote(&solo.flush()), Some((4, true)));
+        solo.tick(1);
+    }
+    assert_eq!(solo.core.role(), Role::PreCandidate);
+}
+
 // Durability.
 
 #[test]

@@ -89,9 +89,11 @@ fn a_reluctant_node_that_has_campaigned_draws_from_all_timeouts() {
     ticks_until_campaign(&mut solo);
 
     let mut ticks_until_retry = || {
+        // Node 2 answers, so only a new election asks it again.
+        solo.core.step(NodeId(2), Message::PreVoteResponse { term: solo.core.term(), granted: false });
         let is_asking = |solo: &mut Solo| {
             solo.core.tick();
-            !solo.ready().messages.is_empty()
+            solo.ready().messages.iter().any(|(to, _)| *to == NodeId(2))
         };
         (1..100).find(|_| is_asking(&mut solo))
     };

@@ -54,6 +54,8 @@ pub(crate) struct Budget {
     pub(crate) taking: Option<GroupId>,
     /// The number of snapshots that have begun for a backup, and wait for their turn.
     pub(crate) parked: usize,
+    /// An urgent snapshot has had the latest turn, although parked ones waited.
+    pub(crate) were_parked_overtaken: bool,
     /// The bytes of all snapshots that the shard has taken since its start.
     pub(crate) written_bytes: u64,
     pub(crate) pins: Pins,

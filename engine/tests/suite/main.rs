@@ -18,6 +18,7 @@ mod nodes;
 mod oldest_protocol;
 mod overload;
 mod own_disk;
+mod parked;
 mod quiet;
 mod ranges;
 mod reads;

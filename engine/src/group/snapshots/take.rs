@@ -170,15 +170,18 @@ impl SnapshotTaker {
         state: &mut AppliedState,
         port: &mut SnapshotPort<'_>,
     ) {
-        // Parked snapshots come first. Otherwise groups that fall due again and again could starve a backup.
-        let can_wait = !catalog.wanted && !port.background.is_pressed && !port.background.is_log_overdue;
-        if port.budget.parked > 0 && can_wait {
+        // Parked snapshots come first, and an urgent one gets only every second turn. Otherwise groups that fall due
+        // again and again could starve a backup.
+        let is_urgent = catalog.wanted || port.background.is_pressed || port.background.is_log_overdue;
+        let overtakes = port.budget.parked > 0;
+        if overtakes && (!is_urgent || port.budget.were_parked_overtaken) {
             return;
         }
 
         if port.budget.taking.is_none() && self.taking.is_none() {
             self.begin(catalog, core, state, port);
             self.take_turn(catalog, port);
+            port.budget.were_parked_overtaken = overtakes && self.taking.is_some();
         }
     }
 
@@ -216,6 +219,7 @@ impl SnapshotTaker {
             self.put_off(catalog, state, port);
         } else if *crowded_ticks == 0 && port.budget.taking.is_none() {
             self.take_turn(catalog, port);
+            port.budget.were_parked_overtaken = false;
         }
     }
 

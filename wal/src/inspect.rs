@@ -352,15 +352,15 @@ fn dump_segment(
     for batch in &scanned.batches {
         let header = &batch.header;
         let offset = u64::from(header.block_offset) * config.block_bytes as u64;
+        // The checksums of a header would reveal the salt.
         writeln!(
             out,
-            "  {offset:>12}  batch {:>8}  durable {:>8}  records {:>6}  bytes {:>8}  oldest segment {}  crc {:08x}",
+            "  {offset:>12}  batch {:>8}  durable {:>8}  records {:>6}  bytes {:>8}  oldest segment {}",
             header.sequence,
             header.durable_sequence,
             header.record_count,
             header.used_bytes(),
             header.live_segment(),
-            header.records_crc // the checksums of two headers would reveal the salt
         )?;
         if options.records {
             let start = offset as usize + crate::format::batch::HEADER_BYTES;

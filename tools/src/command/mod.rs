@@ -82,7 +82,7 @@ static VERSIONS: LazyLock<String> = LazyLock::new(|| {
     let also: String = (PROTOCOL_VERSION_BEFORE..PROTOCOL_VERSION).map(|older| format!(", also {older}")).collect();
     format!(
         "{}\nprotocol between nodes: {PROTOCOL_VERSION}{also}; of clients: {CLIENT_PROTOCOL_VERSION}\n\
-         formats: write-ahead log {log} (also reads {}), snapshot {snapshot}, backup {backup}",
+         formats: write-ahead log {log} (reads all from {} on), snapshot {snapshot}, backup {backup}",
         env!("CARGO_PKG_VERSION"),
         ringraft_wal::batch::UNSALTED_VERSION
     )

@@ -4,23 +4,23 @@
 //!  0       4         6       8            16         24                 32             36
 //!  | magic | version | flags | segment_id | sequence | durable_sequence | block_offset | body_length |
 //!  40            44             48             52         56              60           64
-//!  | records_crc | record_count | previous_crc | identity | live_segments | header_crc |  records ...
+//!  |  body_hash  | record_count | previous_crc | identity | live_segments | header_crc |  records ...
 //! ```
 //!
 //! `FORMAT.md` says what each field protects against.
-//! Invariant: `durable_sequence < sequence`. `records_crc` is the CRC32C over the first eight bytes (checksum and
-//! length) of every record in order: with the records' own checksums it covers every byte of the body, and no byte is
-//! read twice to compute it. Files and the order of batches are handled in `recovery`.
+//! Invariant: `durable_sequence < sequence`. Files and the order of batches are handled in `recovery`.
 
-use super::record::{self, read_u32, read_u64};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_secret};
+
+use super::record::{read_u32, read_u64};
 
 /// Bytes of a batch header.
 pub const HEADER_BYTES: usize = 64;
 /// First bytes of every batch.
 pub const MAGIC: u32 = u32::from_le_bytes(*b"RWAL");
 /// Version of the format.
-pub const VERSION: u16 = 2;
-/// The version before, whose `identity` has no salt. It is read, but not written.
+pub const VERSION: u16 = 3;
+/// The oldest version, whose `identity` has no salt. All from this one on are read, but only [`VERSION`] is written.
 pub const UNSALTED_VERSION: u16 = 1;
 /// This batch is the first of its segment.
 pub const FLAG_FIRST: u16 = 1;
@@ -34,6 +34,9 @@ const NUMBER_MAX: u64 = u64::MAX >> 1;
 pub(crate) const PREVIOUS_CRC_AT: usize = 48;
 const HEADER_CRC_AT: usize = 60;
 const _: () = assert!(HEADER_CRC_AT + 4 == HEADER_BYTES);
+
+/// The size of the key of [`body_hash`]. XXH3's own secret has that size.
+const SECRET_BYTES: usize = 192;
 
 /// A decoded batch header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,8 +55,8 @@ pub struct BatchHeader {
     pub block_offset: u32,
     /// Bytes of all records.
     pub body_length: u32,
-    /// Checksum over the records' checksums and lengths.
-    pub records_crc: u32,
+    /// Hash of all records, whose key is `identity`.
+    pub body_hash: u32,
     /// Number of records.
     pub record_count: u32,
     /// Header checksum of the batch before.
@@ -103,14 +106,14 @@ impl BatchHeader {
             durable_sequence: read_u64(block, 24),
             block_offset: read_u32(block, 32),
             body_length: read_u32(block, 36),
-            records_crc: read_u32(block, 40),
+            body_hash: read_u32(block, 40),
             record_count: read_u32(block, 44),
             previous_crc: read_u32(block, PREVIOUS_CRC_AT),
             identity: read_u32(block, 52),
             live_segments: read_u32(block, 56),
             header_crc,
         };
-        if ![UNSALTED_VERSION, VERSION].contains(&header.version) {
+        if !(UNSALTED_VERSION..=VERSION).contains(&header.version) {
             return Err(HeaderError::Version(header.version));
         }
         let first = header.flags & FLAG_FIRST != 0;
@@ -132,7 +135,7 @@ impl BatchHeader {
         let words = [
             self.block_offset,
             self.body_length,
-            self.records_crc,
+            self.body_hash,
             self.record_count,
             self.previous_crc,
             self.identity,
@@ -165,17 +168,17 @@ impl BatchHeader {
     }
 }
 
-/// Adds one record to the digest of a batch's records.
-pub(crate) fn digest(crc: u32, record: &[u8]) -> u32 {
-    crc32c::crc32c_append(crc, &record[..8])
-}
-
-/// Computes the digest of the verified records of `body`.
-pub(crate) fn digest_all(body: &[u8]) -> u32 {
-    let (mut crc, mut offset) = (0, 0);
-    while offset < body.len() {
-        crc = digest(crc, &body[offset..]);
-        offset += record::padded_record_length(&body[offset..]);
+/// The hash of a batch's records, which shows whether all its blocks were written.
+///
+/// The checksums of the records cannot: a CRC is linear, so a client can build a value that keeps it when a block is
+/// missing. This hash has a key that no client knows, because `identity` contains the salt.
+pub(crate) fn body_hash(identity: u32, body: &[u8]) -> u32 {
+    // The identity as a mere seed would leave half of the bits of XXH3's secret as everybody knows them.
+    let mut secret = [0; SECRET_BYTES];
+    for (position, word) in (0_u64..).zip(secret.chunks_exact_mut(8)) {
+        let source = position << 32 | u64::from(identity);
+        word.copy_from_slice(&xxh3_64(&source.to_le_bytes()).to_le_bytes());
     }
-    crc
+
+    xxh3_64_with_secret(body, &secret) as u32
 }

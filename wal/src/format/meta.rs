@@ -8,7 +8,7 @@
 //! The file has 8192 bytes and holds two copies, at 0 and at 4096. It is replaced whole (temporary file, flush, rename,
 //! directory flush) before a new segment file is used. So a missing segment file is always noticed.
 
-use super::batch::{UNSALTED_VERSION, VERSION};
+use super::batch::UNSALTED_VERSION;
 use super::record::{read_u32, read_u64};
 use crate::config::{ValidConfig, WalIdentity};
 use crate::recovery::RecoveryError;
@@ -21,6 +21,8 @@ pub const FILE_BYTES: usize = 2 * COPY_BYTES;
 const COPY_BYTES: usize = 4096;
 const MAGIC: &[u8; 8] = b"RWALMETA";
 const CRC_AT: usize = 60;
+/// The version of a file that has a salt. Each batch names its own version.
+const VERSION: u16 = 2;
 
 /// The content of `wal.meta`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -82,7 +82,7 @@ impl fmt::Display for Note {
                 write!(formatter, "{snapshot} is missing or has another size; the log can do without it")
             }
             Self::OldFormat => formatter.write_str(
-                "the log has format version 1. It is continued in version 2, which a binary of version 1 cannot read",
+                "the log has format version 1. It is continued in version 3, which a binary of version 1 cannot read",
             ),
         }
     }

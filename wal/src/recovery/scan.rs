@@ -5,16 +5,16 @@
 //! content. It does not decide whether the end is a torn tail or corruption: `link` does, with all segments in view.
 //!
 //! A *claim* is what such a later header says: its `durable_sequence` proves that the batches up to it were durable.
-//! The *salt* is a random number in `wal.meta` that is mixed into every header of format version 2, so that a client
+//! The *salt* is a random number in `wal.meta` that is mixed into every header from format version 2 on, so that a client
 //! cannot forge a header inside a value. A *seal* is the last batch of a segment, and names the next segment.
 
 use std::collections::BTreeMap;
 
-use super::{Note, RecoveryError};
+use super::{Note, RecoveryError, old_formats};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::format::batch::{
-    self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION, VERSION,
+    self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION,
 };
 use crate::format::record::{
     self, Beginning, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView, SnapshotMark,
@@ -154,8 +154,8 @@ pub(crate) struct SegmentScan {
     /// The claims of headers of version 1. They are kept apart because, without a salt, a client's value can imitate
     /// one.
     pub(crate) unsalted_claims: BTreeMap<u64, Claim>,
-    /// The first block after the intact batches whose header has a salt that `wal.meta` does not have.
-    pub(crate) other_salt_block: Option<u64>,
+    /// The first header after the intact batches that has a salt which `wal.meta` does not have.
+    pub(crate) other_salt: Option<BatchHeader>,
     pub(crate) notes: Vec<Note>,
 }
 
@@ -217,7 +217,7 @@ impl Scan {
             stop: StopReason::Full,
             claims: BTreeMap::new(),
             unsalted_claims: BTreeMap::new(),
-            other_salt_block: None,
+            other_salt: None,
             notes: Vec::new(),
         };
         Self { config: config.clone(), found, claims_from: None, read_bytes: 0 }
@@ -421,58 +421,55 @@ impl Scanner<'_> {
     }
 
     fn read_strict(&self, header: &BatchHeader, start: u64, body: &[u8], scan: &mut SegmentScan) -> bool {
-        let (mut offset, mut count, mut crc) = (0, 0, 0);
+        let (mut offset, mut count) = (0, 0);
         while offset < body.len() {
             let Ok(Some((view, consumed))) = record::parse(&body[offset..]) else { return false };
             if !note_record(header, start + offset as u64, &view, scan) {
                 return false;
             }
-            crc = batch::digest(crc, &body[offset..]);
             offset += consumed;
             count += 1;
         }
-        count == header.record_count && crc == header.records_crc
+        count == header.record_count && is_as_written(header, body)
     }
 
     /// Accepts the batch if every damaged record is a hard state whose other copy is intact. A batch holds its hard
     /// states and, at its end and in the same order, their copies. So a damaged record can be rebuilt from its
-    /// counterpart. The digest in the header then proves that this is what was written (and that no record is a stale
+    /// counterpart. The hash in the header then proves that this is what was written (and that no record is a stale
     /// one of an earlier use of the file). A batch whose whole content is known may be kept whether or not it was
     /// durable.
     fn read_salvaging(&self, header: &BatchHeader, start: u64, body: &[u8], scan: &mut SegmentScan) -> bool {
-        let mut offset = 0;
-        let mut heads: Vec<[u8; 8]> = Vec::new();
-        // For each hard state: its position in `heads`, and its value if it is intact.
+        let (mut offset, mut count) = (0, 0);
+        // For each hard state: its offset in the body, and its value if it is intact.
         let mut states: Vec<(usize, Option<(u32, HardState)>)> = Vec::new();
         while offset < body.len() {
+            count += 1;
             let Ok(Some((view, consumed))) = record::parse(&body[offset..]) else {
-                states.push((heads.len(), None));
-                heads.push([0; 8]);
+                states.push((offset, None));
                 offset += HARD_STATE_BYTES;
                 continue;
             };
             if let Ok(state) = record::hard_state(&view) {
-                states.push((heads.len(), Some((view.group, state))));
+                states.push((offset, Some((view.group, state))));
             }
             if !note_record(header, start + offset as u64, &view, scan) {
                 return false;
             }
-            heads.push(record::head(view.bytes));
             offset += consumed;
         }
-        if offset != body.len() || heads.len() != header.record_count as usize || !states.len().is_multiple_of(2) {
+        if offset != body.len() || count != header.record_count || !states.len().is_multiple_of(2) {
             return false;
         }
+
+        let mut rebuilt = body.to_vec();
         let half = states.len() / 2;
         for position in 0..states.len() {
             let counterpart = states[(position + half) % states.len()].1;
             let (at, state) = states[position];
             let Some((group, expected)) = state.or(counterpart) else { return false };
-            let mut built = [0; HARD_STATE_BYTES];
-            record::write_hard_state(&mut built, group, expected, position >= half);
-            heads[at] = record::head(&built);
+            record::write_hard_state(&mut rebuilt[at..], group, expected, position >= half);
         }
-        heads.iter().fold(0, |crc, head| batch::digest(crc, head)) == header.records_crc
+        is_as_written(header, &rebuilt)
     }
 
     /// Collects the claims after the last intact batch, starting at block `from`. Returns the block at which to resume
@@ -486,11 +483,11 @@ impl Scanner<'_> {
                 continue;
             }
             let Ok(header) = self.header(block) else {
-                let is_salted_here =
-                    |header: BatchHeader| header.version == VERSION && u64::from(header.block_offset) == block;
-                if BatchHeader::decode(self.block(block)).is_ok_and(is_salted_here) {
-                    scan.other_salt_block.get_or_insert(block);
-                }
+                let is_salted_here = |header: &BatchHeader| {
+                    header.version != UNSALTED_VERSION && u64::from(header.block_offset) == block
+                };
+                scan.other_salt =
+                    scan.other_salt.or(BatchHeader::decode(self.block(block)).ok().filter(is_salted_here));
                 continue;
             };
             if !self.has(block, header.blocks(self.config.block_bytes)) {
@@ -520,6 +517,12 @@ impl Scanner<'_> {
             offset += consumed;
         }
     }
+}
+
+/// Whether `body`, whose records are each intact, is the one that was written with this header.
+fn is_as_written(header: &BatchHeader, body: &[u8]) -> bool {
+    let hash = old_formats::body_hash(header, body).unwrap_or_else(|| batch::body_hash(header.identity, body));
+    hash == header.body_hash
 }
 
 /// Keeps the parts of a record that the index needs. Returns `false` if the record is invalid.

@@ -321,7 +321,7 @@ impl OpenBatch {
             durable_sequence: 0,
             block_offset: self.placement.block as u32,
             body_length: (used - HEADER_BYTES) as u32,
-            records_crc: batch::digest_all(&(*self.buffer).as_ref()[HEADER_BYTES..used]),
+            body_hash: batch::body_hash(identity, &(*self.buffer).as_ref()[HEADER_BYTES..used]),
             record_count: self.record_count,
             previous_crc: 0,
             identity,

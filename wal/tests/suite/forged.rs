@@ -8,6 +8,7 @@ use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{Beginning, EntryBytes, FileNumber, Recovered, SnapshotName};
 
 use crate::common::{BLOCK, Log, config, read};
+use crate::reference::bytes::hash_of_body;
 
 /// The offset and width of each numeric field of a batch header.
 const HEADER_FIELDS: &[(usize, usize)] = &[(6, 2), (8, 8), (16, 8), (24, 8), (32, 4), (36, 4), (44, 4), (56, 4)];
@@ -57,13 +58,12 @@ fn sign(disk: &mut MemDisk) {
     for file in files {
         let image = disk.files_mut().get_mut(&file).unwrap();
         for (start, end) in batches(image) {
-            let mut digest = 0;
             for (at, behind) in records(image, start, end) {
                 let crc = crc32c::crc32c(&image[at + 4..behind]);
                 image[at..at + 4].copy_from_slice(&crc.to_le_bytes());
-                digest = crc32c::crc32c_append(digest, &image[at..at + 8]);
             }
-            image[start + 40..start + 44].copy_from_slice(&digest.to_le_bytes());
+            let hash = hash_of_body(number(&image[start + 52..start + 56]), &image[start + 64..end]) as u32;
+            image[start + 40..start + 44].copy_from_slice(&hash.to_le_bytes());
             if let Some(previous) = previous {
                 image[start + 48..start + 52].copy_from_slice(&u32::to_le_bytes(previous));
             }

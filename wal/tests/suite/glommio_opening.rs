@@ -157,8 +157,8 @@ fn a_refused_start_names_the_file_and_releases_its_locks() {
         (|writer| writer.files[3].push(0), RecoveryError::FileSize { file, expected: 65_536, found: 65_537 }),
         (|writer| _ = writer.forged(&[], |header| header.identity ^= 1), RecoveryError::ForeignSegment { file }),
         (
-            |writer| _ = writer.forged(&[], |header| header.version = 3),
-            RecoveryError::Version { file, offset: 0, version: 3 },
+            |writer| _ = writer.forged(&[], |header| header.version = 4),
+            RecoveryError::Version { file, offset: 0, version: 4 },
         ),
         (
             |writer| _ = writer.confirm(),

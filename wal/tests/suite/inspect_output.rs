@@ -11,11 +11,11 @@ use crate::common::{BLOCK, config};
 use crate::reference::bytes::{CARRIED, Record};
 use crate::reference::writer::Writer;
 
-/// The lines of a dump with records, with single spaces and without the checksums.
+/// The lines of a dump with records, with single spaces.
 fn dump(writer: &Writer, file: Option<u32>, group: Option<u32>) -> Vec<String> {
     let mut out = Vec::new();
     inspect::dump(dir_of(writer).path(), &DumpOptions { file, records: true, group }, &mut out).unwrap();
-    let words = |line: &str| line.split_whitespace().take_while(|word| *word != "crc").collect::<Vec<_>>().join(" ");
+    let words = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
     String::from_utf8(out).unwrap().lines().map(words).collect()
 }
 

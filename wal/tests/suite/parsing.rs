@@ -93,7 +93,7 @@ fn a_header_contradicts_itself_one_step_beyond_each_limit() {
 
 #[test]
 fn the_version_is_judged_after_the_checksum_and_before_the_other_fields() {
-    for version in [0_u16, 3, 257] {
+    for version in [0_u16, 4, 257] {
         let mut bytes = Header { version: version.into(), sequence: 0, ..header() }.encode();
         assert_eq!(BatchHeader::decode(&bytes), Err(HeaderError::Version(version)));
         bytes[63] ^= 1;

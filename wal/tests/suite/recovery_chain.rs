@@ -43,7 +43,7 @@ const WRONG_FIELDS: [(Edit, StopReason); 11] = [
     (|header| header.flags = 1, StopReason::Contradiction),
     (|header| header.segment_id = 2, StopReason::OtherSegment { segment_id: 2 }),
     (|header| header.record_count += 1, StopReason::Body),
-    (|header| header.records_crc ^= 1, StopReason::Body),
+    (|header| header.body_hash ^= 1, StopReason::Body),
     (|header| header.body_length -= 8, StopReason::Body),
     (|header| header.body_length = 29 * BLOCK as u64 - 64, StopReason::Body),
     (|header| header.body_length = 29 * BLOCK as u64 - 63, StopReason::Bounds),
@@ -139,7 +139,7 @@ fn the_highest_claim_counts_wherever_it_stands() {
 #[test]
 fn a_header_of_another_wal_block_or_version_claims_nothing() {
     let edits: [Edit; 3] =
-        [|header| header.identity ^= 1, |header| header.block_offset += 1, |header| header.version = 3];
+        [|header| header.identity ^= 1, |header| header.block_offset += 1, |header| header.version = 4];
     for edit in edits {
         let mut writer = three();
         writer.lost(|writer| writer.confirm().confirm()).forged(&[Record::filler(32)], edit);

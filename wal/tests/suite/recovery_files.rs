@@ -55,9 +55,9 @@ fn row_20_another_format_version() {
     let (log, _) = ten();
     for (block_number, offset) in [(0, 0), (9, 9 * BLOCK as u64)] {
         let mut disk = log.crashed();
-        patch(&mut disk, block_number, 4, &3_u16.to_le_bytes());
+        patch(&mut disk, block_number, 4, &4_u16.to_le_bytes());
         let error = refused(&log.config, &disk);
-        assert_eq!(error, RecoveryError::Version { file: FileNumber(0), offset, version: 3 });
+        assert_eq!(error, RecoveryError::Version { file: FileNumber(0), offset, version: 4 });
     }
 }
 

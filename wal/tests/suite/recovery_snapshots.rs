@@ -5,6 +5,7 @@ use ringraft_wal::recovery::Note;
 use ringraft_wal::{RecoveryError, SnapshotName};
 
 use crate::common::{BLOCK, Log, Model, block, config, recover_twice, refused, ten, three_segments};
+use crate::reference::bytes::{hash_of_body, number};
 
 /// Changes bytes of the only record in a one-block batch and recomputes all checksums.
 fn patch_record(disk: &mut MemDisk, block_number: u64, at: usize, bytes: &[u8]) {
@@ -13,8 +14,8 @@ fn patch_record(disk: &mut MemDisk, block_number: u64, at: usize, bytes: &[u8]) 
     let length = u32::from_le_bytes(block[68..72].try_into().unwrap()) as usize;
     let crc = crc32c::crc32c(&block[68..64 + length]);
     block[64..68].copy_from_slice(&crc.to_le_bytes());
-    let records = crc32c::crc32c(&block[64..72]);
-    block[40..44].copy_from_slice(&records.to_le_bytes());
+    let hash = hash_of_body(number(&block[52..56]), &block[64..64 + length.next_multiple_of(8)]) as u32;
+    block[40..44].copy_from_slice(&hash.to_le_bytes());
     let crc = crc32c::crc32c(&block[..60]);
     block[60..64].copy_from_slice(&crc.to_le_bytes());
 }

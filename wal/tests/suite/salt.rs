@@ -1,4 +1,4 @@
-//! Values that imitate a batch header, and logs of version 1, which had no salt against them.
+//! Values that imitate a batch header or keep their checksum when torn, and the old versions that had no salt against them.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ use ringraft_wal::{FileNumber, RecoveryError, Wal, inspect};
 
 use crate::common::files::{PAGE, dir_of, next_completion, open, paged, run, salt_of, temp_dir};
 use crate::common::{BLOCK, identity};
-use crate::reference::bytes::{Header, identity_checksum};
+use crate::reference::bytes::{Header, Record, identity_checksum};
 use crate::reference::writer::Writer;
 
 const SALT: Option<u32> = Some(0x5a17_ed01);
@@ -20,7 +20,7 @@ fn imitation(version: u64, segment_id: u64, block: usize) -> Vec<u8> {
         .encode()
 }
 
-/// `old` batches of version 1 and then `new` batches of version 2, one block each.
+/// `old` batches of version 1 and then `new` batches with a salt, one block each.
 fn mixed(old: u64, new: u64) -> Writer {
     let mut writer = Writer { salt: None, ..Writer::new() };
     writer.entries(1, 1..=old).salt = SALT;
@@ -49,7 +49,8 @@ fn append(directory: &Path, index: u64, payload: &[u8]) -> Vec<Note> {
 #[test]
 fn row_38_an_imitated_header_after_the_end_of_the_log_claims_nothing() {
     for (file, block) in [(0, 3), (0, 9), (2, 1)] {
-        for (version, segment_id) in [(1, 1), (1, 2), (1, 1 << 40), (2, 1), (2, 1 << 40), (3, 1)] {
+        for (version, segment_id) in [(1, 1), (1, 2), (1, 1 << 40), (2, 1), (2, 1 << 40), (3, 1), (3, 1 << 40), (4, 1)]
+        {
             for mut writer in [mixed(0, 3), mixed(2, 1)] {
                 writer.files[file][block * BLOCK..][..64].copy_from_slice(&imitation(version, segment_id, block));
                 let end = writer.recover().map(|recovered| recovered.last_sequence());
@@ -69,7 +70,7 @@ fn an_imitated_header_stops_a_log_without_salted_batches() {
 
 #[test]
 fn a_torn_write_that_exposes_an_imitation_does_not_stop_a_real_log() {
-    for version in [1, 2] {
+    for version in [1, 2, 3] {
         let dir = temp_dir();
         append(dir.path(), 1, b"first");
         append(dir.path(), 2, &[vec![0; PAGE - 96], imitation(version, 1, 2)].concat());
@@ -80,6 +81,52 @@ fn a_torn_write_that_exposes_an_imitation_does_not_stop_a_real_log() {
         fs::write(&path, image).unwrap();
         append(dir.path(), 2, b"second");
     }
+}
+
+/// A payload whose record has the same CRC if the second block of its batch is zeros: that block holds only the
+/// polynomial of CRC32C.
+fn payload_that_keeps_its_crc(block_bytes: usize) -> Vec<u8> {
+    let mut payload = vec![0; 2 * block_bytes];
+    payload[block_bytes..][..5].copy_from_slice(&[0xf1, 0x76, 0xec, 0x05, 0x01]);
+    payload
+}
+
+/// This shows that the payload of the next test is a good one.
+#[test]
+fn only_version_2_takes_a_torn_value_that_keeps_its_crc() {
+    for (salted_version, last_sequence) in [(2, 2), (3, 1)] {
+        let crafted = Record { payload: payload_that_keeps_its_crc(BLOCK), ..Record::entry(1, 1, 2, 0) };
+        let mut writer = Writer { salted_version, ..Writer::new() };
+        writer.entries(1, [1]).batch(&[crafted]).files[0][2 * BLOCK..][..BLOCK].fill(0);
+        assert_eq!(writer.recover().unwrap().last_sequence(), last_sequence);
+    }
+}
+
+#[test]
+fn a_real_log_drops_a_torn_value_that_keeps_its_crc() {
+    let dir = temp_dir();
+    append(dir.path(), 1, b"first");
+    append(dir.path(), 2, &payload_that_keeps_its_crc(PAGE));
+
+    let path = dir.path().join("0000.segment");
+    let mut image = fs::read(&path).unwrap();
+    assert!(image[2 * PAGE..3 * PAGE].contains(&0xf1));
+    image[2 * PAGE..3 * PAGE].fill(0);
+    fs::write(&path, image).unwrap();
+
+    assert_eq!(inspect::verify(dir.path()).unwrap().last_sequence, 1);
+}
+
+#[test]
+fn row_39_a_directory_of_version_2_is_continued_and_keeps_its_votes() {
+    let mut old = Writer { salt: SALT, salted_version: 2, ..Writer::with(paged(|_| {})) };
+    old.entries(1, 1..=2).batch(&[Record::hard_state(1, 1, Some(2))]).confirm();
+    old.files[0][2 * PAGE + 80] ^= 1;
+
+    let dir = dir_of(&old);
+    let notes = append(dir.path(), 3, b"new");
+    assert!(matches!(notes[..], [Note::HardStateCopyDamaged { .. }]), "{notes:?}");
+    assert_eq!(inspect::verify(dir.path()).unwrap().last_sequence, 5);
 }
 
 #[test]
@@ -97,7 +144,7 @@ fn row_39_lost_batches_are_noticed_wherever_the_version_changes() {
 
 #[test]
 fn row_40_a_wal_meta_with_another_salt_or_none_does_not_hide_the_salted_batches() {
-    let refusal = |block: u64| RecoveryError::Version { file: FileNumber(0), offset: block * BLOCK as u64, version: 2 };
+    let refusal = |block: u64| RecoveryError::Version { file: FileNumber(0), offset: block * BLOCK as u64, version: 3 };
     for salt in [None, Some(7)] {
         let mut writer = Writer { salt, ..mixed(2, 2) };
         assert_eq!(writer.recover().unwrap_err(), refusal(2));

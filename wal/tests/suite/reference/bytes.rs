@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::LazyLock;
 
 use ringraft_wal::{Beginning, SnapshotMark, ValidConfig, WalIdentity};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_secret};
 
 use crate::common::{mark, membership, payload};
 
@@ -171,10 +172,21 @@ impl Record {
     }
 }
 
-/// The field `records_crc` of a batch with these records.
-pub(crate) fn records_checksum(records: &[Record]) -> u64 {
-    let heads: Vec<u8> = records.iter().flat_map(|record| record.encode()[..8].to_vec()).collect();
-    checksum(&heads).into()
+/// The field `body_hash` of a batch with these records. The header gives its version and its key.
+pub(crate) fn hash_of_records(header: &Header, records: &[Record]) -> u64 {
+    let encoded = records.iter().map(Record::encode);
+    if header.version < 3 {
+        let heads: Vec<u8> = encoded.flat_map(|bytes| bytes[..8].to_vec()).collect();
+        return checksum(&heads).into();
+    }
+    hash_of_body(header.identity, &encoded.flatten().collect::<Vec<u8>>())
+}
+
+/// The field `body_hash` from version 3 on.
+pub(crate) fn hash_of_body(identity: u64, body: &[u8]) -> u64 {
+    let word = |position: u64| xxh3_64(&fields(&[(identity, 4), (position, 4)])).to_le_bytes();
+    let secret: Vec<u8> = (0..24).flat_map(word).collect();
+    xxh3_64_with_secret(body, &secret) & 0xffff_ffff
 }
 
 /// The header of a batch, without its magic and its checksum.
@@ -187,7 +199,7 @@ pub(crate) struct Header {
     pub(crate) durable_sequence: u64,
     pub(crate) block_offset: u64,
     pub(crate) body_length: u64,
-    pub(crate) records_crc: u64,
+    pub(crate) body_hash: u64,
     pub(crate) record_count: u64,
     pub(crate) previous_crc: u64,
     pub(crate) identity: u64,
@@ -205,7 +217,7 @@ impl Header {
             (&mut self.durable_sequence, 8),
             (&mut self.block_offset, 4),
             (&mut self.body_length, 4),
-            (&mut self.records_crc, 4),
+            (&mut self.body_hash, 4),
             (&mut self.record_count, 4),
             (&mut self.previous_crc, 4),
             (&mut self.identity, 4),

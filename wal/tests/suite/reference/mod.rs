@@ -1,6 +1,6 @@
 //! A second implementation of `FORMAT.md`, which the tests use as an oracle.
 //!
-//! It shares no encoder, parser, constant or checksum with the crate. So a change that the crate's writer and reader make
+//! It shares no encoder, parser, constant or checksum with the crate, only the library for XXH3. So a change that the crate's writer and reader make
 //! together is noticed, and so is a log of version 1 that cannot be read. Change this code only together
 //! with `FORMAT.md`.
 

@@ -8,8 +8,8 @@ use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{SnapshotName, ValidConfig};
 
 use super::bytes::{
-    BEGINNING, CARRIED, COPY, ENTRY, FILLER, HARD_STATE, Header, MARK, Record, SEAL, identity_checksum, number,
-    records_checksum,
+    BEGINNING, CARRIED, COPY, ENTRY, FILLER, HARD_STATE, Header, MARK, Record, SEAL, hash_of_records,
+    identity_checksum, number,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +108,8 @@ fn read_records(header: &Header, body: &[u8]) -> Option<Vec<Record>> {
         copy.get_or_insert(intact.with_flags(COPY));
     }
     let records: Vec<Record> = slots.into_iter().collect::<Option<_>>()?;
-    (records.len() as u64 == header.record_count && records_checksum(&records) == header.records_crc).then_some(records)
+    (records.len() as u64 == header.record_count && hash_of_records(header, &records) == header.body_hash)
+        .then_some(records)
 }
 
 fn continues(before: &Header, after: &Header) -> bool {

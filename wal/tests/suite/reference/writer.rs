@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringraft_wal::mem::MemDisk;
 use ringraft_wal::{FileNumber, Recovered, RecoveryError, SnapshotName, ValidConfig};
 
-use super::bytes::{COPY, HARD_STATE, Header, MARK, Record, identity_checksum, number, records_checksum};
+use super::bytes::{COPY, HARD_STATE, Header, MARK, Record, hash_of_records, identity_checksum, number};
 use crate::common::config;
 
 /// Four segment files, and what the next batch header will say.
@@ -25,6 +25,8 @@ pub(crate) struct Writer {
     pub(crate) durable_max: u64,
     /// `None` writes version 1.
     pub(crate) salt: Option<u32>,
+    /// The version that is written with a salt.
+    pub(crate) salted_version: u64,
 }
 
 impl Writer {
@@ -44,6 +46,7 @@ impl Writer {
             previous_crc: identity_checksum(config.identity()),
             durable_max: u64::MAX,
             salt: Some(0),
+            salted_version: 3,
             config,
         }
     }
@@ -70,19 +73,20 @@ impl Writer {
     pub(crate) fn forged(&mut self, records: &[Record], edit: impl FnOnce(&mut Header)) -> &mut Self {
         let body = records.iter().map(Record::encode).collect::<Vec<_>>().concat();
         let mut header = Header {
-            version: if self.salt.is_some() { 2 } else { 1 },
+            version: if self.salt.is_some() { self.salted_version } else { 1 },
             flags: (self.block == 0).into(),
             segment_id: self.segment_id,
             sequence: self.sequence,
             durable_sequence: self.durable_max.min(self.sequence - 1),
             block_offset: self.block as u64,
             body_length: body.len() as u64,
-            records_crc: records_checksum(records),
+            body_hash: 0,
             record_count: records.len() as u64,
             previous_crc: self.previous_crc,
             identity: identity_checksum(self.config.identity()) ^ u64::from(self.salt.unwrap_or(0)),
             live_segments: self.segment_id - self.oldest_needed,
         };
+        header.body_hash = hash_of_records(&header, records);
         edit(&mut header);
         let block_bytes = self.config.block_bytes;
         let mut bytes = [header.encode(), body].concat();

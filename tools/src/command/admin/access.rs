@@ -1,7 +1,7 @@
 //! `ringraft access`: manages the users of a secured cluster and their permissions.
 //!
-//! Invariants: exit code 0 means that the cluster has stored the change. A change is applied to the newest access
-//! document, and retried if a concurrent change wins.
+//! Invariants: exit code 0 means that the cluster has stored the change, and that every node which answers enforces it.
+//! A change is applied to the newest access document, and retried if a concurrent change wins.
 
 mod token;
 
@@ -21,7 +21,7 @@ use serde_json::json;
 use self::token::SetToken;
 use super::change::refused;
 use crate::command::shared::client::ClusterArgs;
-use crate::command::shared::outcome::{CommandOutcome, SUCCESS, Usage};
+use crate::command::shared::outcome::{CommandOutcome, OUTCOME_UNKNOWN, SUCCESS, Usage};
 use crate::command::shared::table;
 
 const EXAMPLES: &str = "\
@@ -359,30 +359,49 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
             other => return Ok(refused(&other, target.json)),
         }
     };
-    let behind = wait_for(target, epoch, deadline);
+
+    let Unconfirmed { lagging, silent } = wait_for(target, epoch, deadline);
     if target.json {
-        println!("{}", json!({ "epoch": epoch, "behind": behind }));
-    } else if behind.is_empty() {
+        println!("{}", json!({ "epoch": epoch, "behind": silent.iter().chain(&lagging).collect::<Vec<_>>() }));
+    } else if lagging.is_empty() && silent.is_empty() {
         println!("done");
-    } else {
-        println!("done; not known whether it is in effect at {}", behind.join(", "));
+    } else if lagging.is_empty() {
+        println!("done; not known whether it is in effect at {}", silent.join(", "));
+    }
+
+    // A dead node must not keep a script from changing the users. But one that answers still admits the old ones.
+    if !lagging.is_empty() {
+        let nodes = lagging.join(", ");
+        eprintln!("the change is stored, but not yet in effect at {nodes}: `ringraft status` says why");
+        return Ok(OUTCOME_UNKNOWN);
     }
     Ok(SUCCESS)
 }
 
-/// Waits until every shard enforces a change. Returns the nodes and addresses that did not confirm it.
-fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Vec<String> {
-    let Ok(addresses) = target.all_addresses() else { return target.endpoints().unwrap_or_default() };
+/// Those who have not confirmed a change.
+struct Unconfirmed {
+    /// The nodes that enforce an older document.
+    lagging: Vec<String>,
+    /// The addresses that do not answer.
+    silent: Vec<String>,
+}
+
+/// Waits until every shard enforces a change.
+fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Unconfirmed {
+    let Ok(addresses) = target.all_addresses() else {
+        return Unconfirmed { lagging: Vec::new(), silent: target.endpoints().unwrap_or_default() };
+    };
+
     let started = Instant::now();
     loop {
         let status = status::cluster(&addresses);
-        let behind =
-            status.nodes_where(|shard| shard.access_epoch < epoch).into_iter().map(|node| format!("node {node}"));
-        let silent = status.unreachable.iter().map(|silent| silent.address.clone());
-        let behind: BTreeSet<String> = behind.chain(silent).collect();
-        let is_waited_for = behind.len() > status.unreachable.len() || started.elapsed() < SILENT_TIMEOUT;
-        if behind.is_empty() || !is_waited_for || Instant::now() >= deadline {
-            return behind.into_iter().collect();
+        let nodes = status.nodes_where(|shard| shard.access_epoch < epoch);
+        let lagging: Vec<String> = nodes.into_iter().map(|node| format!("node {node}")).collect();
+        let silent: Vec<String> = status.unreachable.iter().map(|silent| silent.address.clone()).collect();
+
+        let is_waited_for = !lagging.is_empty() || !silent.is_empty() && started.elapsed() < SILENT_TIMEOUT;
+        if !is_waited_for || Instant::now() >= deadline {
+            return Unconfirmed { lagging, silent };
         }
         thread::sleep(PAUSE);
     }

@@ -19,6 +19,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io;
 use std::path::Path;
 
+use ringraft_net::tls::Mode;
 use serde::{Deserialize, Serialize};
 
 pub use self::error::IdentityError;
@@ -135,10 +136,14 @@ impl NodeIdentity {
     pub fn format(config: &ValidNodeConfig) -> Result<Self, IdentityError> {
         let (expected, is_there) = (IdentityFile::of(config), config.data_dir.join(RESTORING).exists());
         if is_there || read(&config.data_dir)?.is_some() {
-            Self::reopen(config, &expected)
-        } else {
-            Self::create(config, expected, None)
+            return Self::reopen(config, &expected);
         }
+
+        // Without users, every certificate of the new cluster would be that of an administrator.
+        if config.tls == Mode::Require && !config.first_users.are_chosen() {
+            return Err(IdentityError::NoFirstUsers);
+        }
+        Self::create(config, expected, None)
     }
 
     /// Creates the data directory of a founder that is restored from a backup.

@@ -297,7 +297,8 @@ settings! {
         open_network: Switch = "off", "off or on", "RINGRAFT_OPEN_NETWORK", own;
         /// The users with which a secured cluster begins, each with the role admin or monitor. Permissions are then on
         /// from its first request. Give all nodes the same value. It has no effect once the cluster has stored users.
-        first_users: FirstUsers = "", "name=role, separated by commas", "RINGRAFT_FIRST_USERS", own;
+        /// A new cluster with `tls = require` needs it. none: every certificate may do everything.
+        first_users: FirstUsers = "", "name=role, separated by commas, or none", "RINGRAFT_FIRST_USERS", own;
         /// File with the certificate of this node, in PEM. `ringraft tls node` makes one. A reload of the configuration
         /// reads all three TLS files again.
         tls_certificate: Option<PathBuf> = "", "a path or empty", "RINGRAFT_TLS_CERTIFICATE", own + reload;

@@ -103,6 +103,12 @@ pub enum IdentityError {
         /// Where it would listen.
         address: String,
     },
+    /// A new secured cluster would begin with permissions off.
+    #[error(
+        "a new cluster with tls = require needs first_users, or every certificate could do everything: name its \
+         administrator on all founders, such as first_users = \"ada=admin\" (tools/docs/security.md says how)"
+    )]
+    NoFirstUsers,
     /// The file is damaged.
     #[error(
         "{path} is damaged: {problem}. Replace the node (ringraft join --replace). Do not put an older copy of the data directory in \
@@ -168,7 +174,7 @@ impl IdentityError {
     pub fn exit_code(&self) -> i32 {
         match self {
             Self::NotInitialised { .. } | Self::AlreadyInitialised { .. } | Self::NotEmpty { .. } => exit::USAGE,
-            Self::IdTooHigh { .. } | Self::OpenNetwork { .. } => exit::USAGE,
+            Self::IdTooHigh { .. } | Self::OpenNetwork { .. } | Self::NoFirstUsers => exit::USAGE,
             Self::Mismatch { .. } | Self::OtherCluster { .. } | Self::IdRemoved { .. } => exit::IDENTITY_MISMATCH,
             Self::Recovered { .. } | Self::LaterRelease { .. } => exit::IDENTITY_MISMATCH,
             Self::Damaged { .. } | Self::Restoring { .. } => exit::DATA_CORRUPT,

@@ -152,7 +152,8 @@ fn a_new_node_is_open_to_a_network_only_if_it_is_configured_to() {
 }
 
 const LOOPBACK: &str = "listen = \"127.0.0.1:7\"";
-const SECURED: &str = "tls = \"require\"\ntls_certificate = \"a\"\ntls_key = \"b\"\ntls_authorities = \"c\"";
+const SECURED: &str =
+    "tls = \"require\"\ntls_certificate = \"a\"\ntls_key = \"b\"\ntls_authorities = \"c\"\nfirst_users = \"ada=admin\"";
 const OPEN: &str = "open_network = \"on\"";
 
 /// Does to the directory what a start does, and says whether the node would run. Without settings, it is on a network.
@@ -176,6 +177,24 @@ fn only_a_node_that_was_open_at_its_last_start_needs_no_leave_to_be_open() {
         for (settings, runs) in [(closed, true), ("", false), (OPEN, true), ("", true), (closed, true), ("", false)] {
             assert_eq!(starts(directory.path(), settings), runs, "{settings:?} beside {closed:?}");
         }
+    }
+}
+
+#[test]
+fn a_new_secured_cluster_needs_its_first_users_and_an_existing_one_does_not() {
+    let without_users = SECURED.replace("ada=admin", "");
+    for chosen in ["ada=admin", "none"] {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("node");
+        let unchosen = config(&path, |config| {
+            config.init = true;
+            config.assign_file(Path::new("test"), &without_users).unwrap();
+        });
+        assert!(matches!(NodeIdentity::open(&unchosen), Err(IdentityError::NoFirstUsers)));
+        assert!(!path.exists(), "a refused start changes nothing");
+
+        assert!(starts(&path, &SECURED.replace("ada=admin", chosen)));
+        assert!(starts(&path, &without_users));
     }
 }
 

@@ -94,6 +94,17 @@ pub struct NodeEntry {
     pub arguments: Vec<String>,
 }
 
+/// The arguments that the nodes of a new cluster get at every start. A secured one begins with permissions on, for the
+/// user whose certificate it has.
+#[must_use]
+pub fn stored_arguments(given: &[String], is_secured: bool) -> Vec<String> {
+    let mut arguments = given.to_vec();
+    if is_secured && !given.iter().any(|argument| argument.starts_with("--first-users")) {
+        arguments.push(String::from("--first-users=admin=admin"));
+    }
+    arguments
+}
+
 impl NodeEntry {
     pub(super) fn for_certificate(&self) -> certificates::CertificateSubject<'_> {
         certificates::CertificateSubject { id: self.id, addresses: self.addresses.iter().chain(&self.http).collect() }
@@ -186,7 +197,7 @@ impl ClusterFile {
             groups: shape.groups,
             shards: shape.shards,
             initialised: false,
-            node_arguments: shape.node_arguments.clone(),
+            node_arguments: stored_arguments(&shape.node_arguments, shape.secure),
             founders: None,
             secure: shape.secure,
             restoring: false,

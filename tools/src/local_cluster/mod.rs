@@ -32,7 +32,7 @@ use ringraft_engine::data_dir::layout;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
-pub use self::file::{ClusterFile, NamespaceHost, NodeEntry, Shape};
+pub use self::file::{ClusterFile, NamespaceHost, NodeEntry, Shape, stored_arguments};
 pub use crate::ports::Http;
 use crate::{namespace, process, status};
 

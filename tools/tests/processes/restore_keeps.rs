@@ -17,7 +17,7 @@ const NEW_NODE: [&str; 3] = ["--id=1", "--cluster-id=000102030405060708090a0b0c0
 /// Starts a secured cluster of one node without users. Its factor is 2, but its setting says 3.
 fn secured(directory: &Path) -> ClusterIn<'_> {
     let cluster = ClusterIn(directory);
-    cluster.does("cluster start", "--nodes=1 --secure -- --first-users= --segment-bytes=32MiB --segment-pool=1");
+    cluster.does("cluster start", "--nodes=1 --secure -- --first-users=none --segment-bytes=32MiB --segment-pool=1");
     cluster.does("cluster replicas", "2");
     cluster.does("put", "card secret");
     cluster

@@ -31,7 +31,8 @@ impl Secured {
     }
 
     fn start_as(shape: Shape, places: Places) -> Self {
-        let shape = Shape { secure: true, http: Http::Free, ..shape };
+        let mut shape = Shape { secure: true, http: Http::Free, ..shape };
+        shape.node_arguments.push(String::from("--first-users=none"));
         let mut cluster = TestCluster::create(&shape, places);
         for node in 1..=shape.nodes {
             let file = audit_file(&cluster, node).display().to_string();
@@ -339,6 +340,25 @@ fn a_node_that_was_away_lets_nobody_in_by_permissions_that_are_gone() {
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::CONT).expect("it runs"));
     assert_eq!(code, 5, "{said}");
     secured.cluster.serve();
+}
+
+#[test]
+fn a_change_does_not_succeed_while_a_node_that_answers_lacks_it() {
+    let mut secured = Secured::start();
+    for command in ["access user admin --role admin", "access user temp --role admin", "access on"] {
+        secured.allows("admin", command);
+    }
+
+    // Nodes refuse a peer with other shared settings or another instance, and still it serves its clients.
+    stop(&mut secured.cluster, 3);
+    secured.allows("admin", "access user guest --role admin");
+    let dead_ends = (1..=2).map(|node| format!("{}=127.0.0.1:{node}", secured.cluster.address(node)));
+    let moved = format!("--moved={}", dead_ends.collect::<Vec<_>>().join(","));
+    secured.cluster.add_arguments(3, &[&moved]).expect("it is a node");
+    secured.cluster.start_node(3).expect("it starts");
+
+    let (code, said) = secured.says("admin", "access user temp --remove --timeout-ms=6000");
+    assert!(code == 5 && said.contains("not yet in effect at node 3"), "{code} {said}");
 }
 
 #[test]

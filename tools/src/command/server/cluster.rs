@@ -12,7 +12,7 @@ use ringraft_engine::host::restore::Origin;
 use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 use ringraft_tools::admin::TopologyPoller;
-use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape};
+use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, Shape, stored_arguments};
 use ringraft_tools::status;
 use serde_json::json;
 
@@ -282,7 +282,7 @@ fn new_shape(arguments: &Start, http: Http) -> Result<Shape> {
     }
     let secure = arguments.secure || stays_secured;
 
-    let node_arguments = stored_arguments(&arguments.node_arguments, secure);
+    let node_arguments = arguments.node_arguments.clone();
     Ok(Shape { nodes, groups, shards, base_port: arguments.port, http, hosts: Vec::new(), node_arguments, secure })
 }
 
@@ -321,16 +321,6 @@ fn open_or_create(arguments: &Start, http: Http) -> Result<LocalCluster> {
             cluster
         }
     })
-}
-
-/// The arguments that the nodes of a new cluster get at every start. A secured one begins with permissions on, for the
-/// user whose certificate it has.
-fn stored_arguments(given: &[String], is_secured: bool) -> Vec<String> {
-    let mut arguments = given.to_vec();
-    if is_secured && !given.iter().any(|argument| argument.starts_with("--first-users")) {
-        arguments.push(String::from("--first-users=admin=admin"));
-    }
-    arguments
 }
 
 fn start(arguments: &Start) -> Result<CommandOutcome> {

@@ -2,5 +2,6 @@
 
 pub mod batch;
 pub mod meta;
+pub(crate) mod old_formats;
 pub(crate) mod reach;
 pub mod record;

@@ -1,4 +1,4 @@
-//! Reads logs of format version 1, which release 0.1.0 wrote at first, and of version 2, written up to 0.1.4.
+//! Reads logs of format version 1, which release 0.1.0 wrote at first.
 //!
 //! A start continues such a log in the present version, and then it has several kinds of header.
 //! Those of version 1 have no *salt*, so a client's value can imitate one. `scan.rs` keeps their claims apart, and this
@@ -6,26 +6,7 @@
 
 use super::RecoveryError;
 use super::scan::SegmentScan;
-use crate::format::batch::{BatchHeader, UNSALTED_VERSION};
-use crate::format::record;
-
-/// The last version whose `body_hash` has no key.
-const UNKEYED_VERSION_MAX: u16 = 2;
-
-/// What a batch of an old version has as its `body_hash`: the CRC32C over the checksum and the length of each record.
-/// The records of `body` must be intact.
-pub(super) fn body_hash(header: &BatchHeader, mut body: &[u8]) -> Option<u32> {
-    if header.version > UNKEYED_VERSION_MAX {
-        return None;
-    }
-
-    let mut crc = 0;
-    while !body.is_empty() {
-        crc = crc32c::crc32c_append(crc, &body[..8]);
-        body = &body[record::padded_record_length(body)..];
-    }
-    Some(crc)
-}
+use crate::format::batch::UNSALTED_VERSION;
 
 impl SegmentScan {
     /// Whether the last intact batch has a salted header.

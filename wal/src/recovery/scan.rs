@@ -10,12 +10,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Note, RecoveryError, old_formats};
+use super::{Note, RecoveryError};
 use crate::config::ValidConfig;
 use crate::disk::FileNumber;
 use crate::format::batch::{
     self, BatchHeader, FLAG_SEAL, HEADER_BYTES, HeaderError, PREVIOUS_CRC_AT, UNSALTED_VERSION,
 };
+use crate::format::old_formats;
 use crate::format::record::{
     self, Beginning, FLAG_CARRIED, FLAG_MEMBERSHIP, HARD_STATE_BYTES, HardState, RecordKind, RecordView, SnapshotMark,
 };

@@ -40,7 +40,8 @@ fn a_node_warns_and_starts_and_takes_no_worse_certificate_while_it_runs() {
     let root = CertifiedIssuer::self_signed(root, KeyPair::generate().unwrap()).unwrap();
     replace(&dir.join("authorities"), &(root.pem().replace("CERTIFICATE", "TRUSTED CERTIFICATE") + &root.pem()));
     issue(dir, &root, &[Some(1)], &[ServerAuth]);
-    let mut settings = format!("tls = 'require'\nhttp_address = '127.0.0.1:{}'\n", ports::free_run(1).unwrap());
+    let mut settings =
+        format!("tls = 'require'\nfirst_users = 'none'\nhttp_address = '127.0.0.1:{}'\n", ports::free_run(1).unwrap());
     settings.extend(["certificate", "key", "authorities"].map(|name| format!("tls_{name} = {:?}\n", dir.join(name))));
     let (config, _) = configure(dir, &dir.join("data"), &settings);
 

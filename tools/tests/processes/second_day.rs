@@ -147,7 +147,9 @@ fn a_client_at_the_wrong_port_learns_the_right_one() {
 
 #[test]
 fn with_tls_too_and_a_user_who_may_not_see_the_status_gets_a_true_answer() {
-    let cluster = http::cluster(&Shape { secure: true, ..shape(1) });
+    let mut secured = Shape { secure: true, ..shape(1) };
+    secured.node_arguments.push(String::from("--first-users=none"));
+    let cluster = http::cluster(&secured);
     let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
     let tls = cluster.data_directory(1).join("../../tls").display().to_string();
     does(&["tls", "user", "--dir", &tls, "ops"]);

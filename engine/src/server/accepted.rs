@@ -670,7 +670,7 @@ impl<L: Clone> ShardServer<L> {
     ) -> AfterReceive {
         // The host also calls with an empty buffer, right after the handshake. That is no activity of the link.
         if !received.filled().is_empty() {
-            // A process sends only on its newest link. If an older one stays busy, two processes run as this node.
+            // A process sends only on one link. If two stay busy, two processes run as this node.
             let is_double = self.limits.links.note_activity(node.0, link_number, now_us);
             if is_double {
                 self.shard.peers().note_double(node, now_us);

@@ -125,9 +125,9 @@ const OVERLAP_US_MAX: u64 = 5_000_000;
 
 /// Accepted links of other nodes.
 ///
-/// A process closes its link to a shard before it dials again, so only a node's newest link carries traffic. If an
-/// older one keeps sending, two processes run as that node: one was started from a copy of its data directory. This
-/// node cannot know which one is legitimate, so it only logs the problem.
+/// A process closes its link to a shard before it dials again, so only one link of a node carries traffic. If an older
+/// one keeps sending beside the newest, two processes run as that node: one was started from a copy of its data
+/// directory. This node cannot know which one is legitimate, so it only logs the problem.
 #[derive(Debug)]
 pub(super) struct AcceptedLinks<L> {
     of: BTreeMap<u64, NodeLinks<L>>,
@@ -176,9 +176,14 @@ impl<L> AcceptedLinks<L> {
     /// Records traffic on a link. Returns whether this shows that the newest link belongs to another process.
     pub(super) fn note_activity(&mut self, node: u64, number: u64, now_us: u64) -> bool {
         let Some(of_node) = self.of.get_mut(&node) else { return false };
+
+        // The newest link may be dead: its process has ended, or its `Hello` came late from a dial that was given up.
+        let newest = of_node.links.iter().find(|accepted| accepted.number == of_node.newest);
+        let is_newest_busy = newest.is_some_and(|newest| now_us < newest.at_us + GRACE_US);
+
         let Some(accepted) = of_node.links.iter_mut().find(|accepted| accepted.number == number) else { return false };
         accepted.at_us = now_us;
-        if of_node.newest == number || now_us < of_node.newest_us + GRACE_US {
+        if of_node.newest == number || !is_newest_busy || now_us < of_node.newest_us + GRACE_US {
             return false;
         }
         now_us >= *accepted.overlap_us.get_or_insert(now_us) + OVERLAP_US_MAX
@@ -373,10 +378,25 @@ mod tests {
     fn what_was_under_way_on_a_broken_link_is_no_process() {
         let mut links = AcceptedLinks::default();
         let broken = links.accept(3, (), HERE, 0).0;
-        links.accept(3, (), HERE, SECOND_US);
+        let newer = links.accept(3, (), HERE, SECOND_US).0;
         assert!(!links.note_activity(3, broken, 2 * SECOND_US));
+        links.note_activity(3, newer, 90 * SECOND_US);
         assert!(!links.note_activity(3, broken, 90 * SECOND_US), "sent again when the network came back");
         assert!(!links.note_activity(3, broken, 91 * SECOND_US));
+    }
+
+    #[test]
+    fn a_newer_link_that_is_silent_or_closed_is_no_process() {
+        for is_closed in [false, true] {
+            let mut links = AcceptedLinks::default();
+            let own = links.accept(3, (), HERE, 0).0;
+            let newer = links.accept(3, (), HERE, SECOND_US).0;
+            links.note_activity(3, newer, SECOND_US);
+            if is_closed {
+                links.end(3, newer);
+            }
+            assert!((2..30).all(|now| !links.note_activity(3, own, now * SECOND_US)), "{is_closed}");
+        }
     }
 
     #[test]

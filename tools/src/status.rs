@@ -31,16 +31,20 @@ fn parse(text: &str) -> Result<ShardReport> {
     Ok(report)
 }
 
-/// Asks all shards at once, each in a thread of its own. The answers are sorted by node and shard.
+/// Asks all shards at once, each in a thread of its own. The answers have the order of the addresses.
 #[must_use]
-pub fn cluster(addresses: &[String]) -> ClusterReport {
-    let answers: Vec<Result<ShardReport>> = thread::scope(|scope| {
+pub fn shards(addresses: &[String]) -> Vec<Result<ShardReport>> {
+    thread::scope(|scope| {
         let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(move || shard(address))).collect();
         asked.into_iter().map(|thread| thread.join().unwrap_or_else(|_| Err(anyhow!("panicked")))).collect()
-    });
+    })
+}
 
+/// Asks all shards. The answers are sorted by node and shard.
+#[must_use]
+pub fn cluster(addresses: &[String]) -> ClusterReport {
     let mut report = ClusterReport::default();
-    for (address, answer) in addresses.iter().zip(answers) {
+    for (address, answer) in addresses.iter().zip(shards(addresses)) {
         match answer {
             Ok(shard) => report.shards.push(shard),
             Err(error) => {

@@ -359,6 +359,12 @@ fn a_change_does_not_succeed_while_a_node_that_answers_lacks_it() {
 
     let (code, said) = secured.says("admin", "access user temp --remove --timeout-ms=6000");
     assert!(code == 5 && said.contains("not yet in effect at node 3"), "{code} {said}");
+
+    // Node 3 has never heard of this user, and shows it no status.
+    secured.certificate("guest");
+    let (code, said) = secured.says("guest", "access role reader --read a --timeout-ms=6000");
+    let at_node_3 = format!("not yet in effect at {}", secured.cluster.address(3));
+    assert!(code == 5 && said.contains(&at_node_3), "{code} {said}");
 }
 
 #[test]

@@ -12,7 +12,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use ringraft_access::{AccessRole, ClusterRight, Document, KeyRight, User, UserLimits};
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest};
+use ringraft_client::ConnectionError;
+use ringraft_net::status_report::StatusRefusal;
+use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, RefusalCode};
 use ringraft_tools::admin::{self, MayBeMade};
 use ringraft_tools::protection::date;
 use ringraft_tools::status;
@@ -372,7 +374,10 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
     // A dead node must not keep a script from changing the users. But one that answers still admits the old ones.
     if !lagging.is_empty() {
         let nodes = lagging.join(", ");
-        eprintln!("the change is stored, but not yet in effect at {nodes}: `ringraft status` says why");
+        eprintln!(
+            "the change is stored, but not yet in effect at {nodes}: `ringraft status` says why. It is in effect once \
+             `ringraft status --json` shows an access_epoch of {epoch} or more for every shard"
+        );
         return Ok(OUTCOME_UNKNOWN);
     }
     Ok(SUCCESS)
@@ -394,16 +399,38 @@ fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Unconfirmed 
 
     let started = Instant::now();
     loop {
-        let status = status::cluster(&addresses);
-        let nodes = status.nodes_where(|shard| shard.access_epoch < epoch);
-        let lagging: Vec<String> = nodes.into_iter().map(|node| format!("node {node}")).collect();
-        let silent: Vec<String> = status.unreachable.iter().map(|silent| silent.address.clone()).collect();
-
-        let is_waited_for = !lagging.is_empty() || !silent.is_empty() && started.elapsed() < SILENT_TIMEOUT;
-        if !is_waited_for || Instant::now() >= deadline {
-            return Unconfirmed { lagging, silent };
+        let found = unconfirmed(&addresses, epoch);
+        let may_yet_answer = !found.silent.is_empty() && started.elapsed() < SILENT_TIMEOUT;
+        if found.lagging.is_empty() && !may_yet_answer || Instant::now() >= deadline {
+            return found;
         }
         thread::sleep(PAUSE);
+    }
+}
+
+/// Asks every shard once.
+fn unconfirmed(addresses: &[String], epoch: u64) -> Unconfirmed {
+    let answers = status::shards(addresses);
+
+    // If the new document lets this user see the status, a shard that refuses the user goes by another one.
+    let may_see_status = answers.iter().flatten().any(|shard| shard.access_epoch >= epoch);
+
+    let (mut lagging, mut silent) = (BTreeSet::new(), Vec::new());
+    for (address, answer) in addresses.iter().zip(answers) {
+        match answer {
+            Ok(shard) if shard.access_epoch >= epoch => {}
+            Ok(shard) => _ = lagging.insert(format!("node {}", shard.node)),
+            Err(error) if may_see_status && refuses_user(&error) => _ = lagging.insert(address.clone()),
+            Err(_) => silent.push(address.clone()),
+        }
+    }
+    Unconfirmed { lagging: lagging.into_iter().collect(), silent }
+}
+
+fn refuses_user(error: &anyhow::Error) -> bool {
+    match error.downcast_ref() {
+        Some(ConnectionError::Refused(refused)) => refused.code == RefusalCode::Credentials,
+        _ => error.is::<StatusRefusal>(),
     }
 }
 

@@ -106,7 +106,8 @@ pub enum IdentityError {
     /// A new secured cluster would begin with permissions off.
     #[error(
         "a new cluster with tls = require needs first_users, or every certificate could do everything: name its \
-         administrator on all founders, such as first_users = \"ada=admin\" (tools/docs/security.md says how)"
+         administrator on all founders, such as first_users = \"ada=admin\", or say \"none\" (tools/docs/security.md). \
+         A node that has lost its data comes back with `ringraft join --replace` instead"
     )]
     NoFirstUsers,
     /// The file is damaged.

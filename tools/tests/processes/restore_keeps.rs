@@ -148,3 +148,23 @@ fn the_users_and_the_topology_speak_for_a_backup_of_an_older_release() {
         assert_eq!(code, if was_secured { 64 } else { 0 }, "{name}: {said}");
     }
 }
+
+#[test]
+fn open_data_is_restored_to_a_secured_node_only_with_its_first_users() {
+    let (_place, scratch) = (place(), temp_dir());
+    let [old, tls, new, backup] = ["old", "tls", "new", "backup"].map(|name| scratch.path().join(name));
+    let cluster = ClusterIn(&old);
+    cluster.does("cluster start", "--nodes=1 -- --segment-bytes=32MiB --segment-pool=1");
+    cluster.does("backup", &format!("--to {}", backup.display()));
+
+    // A restore does not read the certificates.
+    let files = ["certificate", "key", "authorities"].map(|file| format!("--tls-{file}={}", tls.join(file).display()));
+    let (backup, new) = (text_of(&backup), text_of(&new));
+    let mut restore = vec!["restore", &backup, "--data-dir", &new, "--segment-bytes=32MiB", "--segment-pool=1"];
+    restore.extend(NEW_NODE.into_iter().chain(["--tls=require"]).chain(files.iter().map(String::as_str)));
+
+    let (code, said) = fails(&restore);
+    assert!(code == 64 && said.contains("needs first_users"), "{code} {said}");
+    restore.push("--first-users=ada=admin");
+    does(&restore);
+}

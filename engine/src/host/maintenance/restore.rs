@@ -303,6 +303,12 @@ fn copy(
         return Err(RestoreError::Secured { tls: config.tls.name() });
     }
 
+    // Open data that becomes secured is a new secured cluster, and needs users as a founder does.
+    let gains_tls = config.tls == Mode::Require && !plan.was_secured;
+    if gains_tls && plan.users == RestoredUsers::Absent && !config.first_users.are_chosen() {
+        return Err(IdentityError::NoFirstUsers.into());
+    }
+
     let identity = NodeIdentity::restore(config)?;
     let marks = plan.copy(config, backups, progress)?;
     for shard in 0..config.shards {

@@ -152,6 +152,8 @@ impl Plan {
         }
         if self.has_first_users {
             chosen.push(format!("--first-users={}={ADMIN},{SCRAPER}={MONITOR}", super::ADMIN));
+        } else if creation == Creation::Restore && !self.open {
+            chosen.push(String::from("--first-users=none"));
         }
         let listen = Some(host.listens_at(self.port)).filter(|listen| *listen != host.at(self.port));
         chosen.extend(listen.map(|listen| format!("--listen={listen}")));

@@ -64,3 +64,4 @@ pub mod shard;
 pub mod snapshot;
 pub mod state_machine;
 pub mod topology;
+pub mod verdict;

@@ -7,6 +7,7 @@ mod sound;
 use std::ops::BitAnd;
 
 use ringraft_mutants::{Mutant, is_active};
+use ringraft_net::condition::Reason;
 
 /// The number of steps that a start may take to create missing logs.
 #[must_use]
@@ -40,4 +41,12 @@ pub(crate) fn takers_for_balance<Nodes: BitAnd<Output = Nodes>>(without_replica:
 
 pub(crate) fn moves_for_balance(nodes_agree: bool) -> bool {
     sound::moves_for_balance(nodes_agree || is_active(Mutant::BalanceWithoutAgreement))
+}
+
+pub(crate) fn may_get_leaders(may_lead: bool, is_on_probation: bool) -> bool {
+    is_active(Mutant::UnfitNodePreferred) || sound::may_get_leaders(may_lead, is_on_probation)
+}
+
+pub(crate) fn lowers_count(reason: Reason) -> bool {
+    sound::lowers_count(reason) && !(is_active(Mutant::HungDiskCounts) && reason == Reason::Stalled)
 }

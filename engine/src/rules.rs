@@ -2,6 +2,8 @@
 
 use std::ops::BitAnd;
 
+use ringraft_net::condition::Reason;
+
 /// The number of steps that a start may take to create missing logs: one for each shard, and one to end the creation. Only
 /// a first start has any, also if it goes on after an interruption: `being_made` is its mark in the data directory.
 /// Without the mark, a missing log is a lost log.
@@ -49,4 +51,14 @@ pub(crate) fn takers_for_balance<Nodes: BitAnd<Output = Nodes>>(without_replica:
 /// all back.
 pub(crate) fn moves_for_balance(nodes_agree: bool) -> bool {
     nodes_agree
+}
+
+/// The balance of leaders gives no group to a node that should not lead, or is on probation.
+pub(crate) fn may_get_leaders(may_lead: bool, is_on_probation: bool) -> bool {
+    may_lead && !is_on_probation
+}
+
+/// Every reason counts against a majority as far as its row says, also one that leaves the heartbeats alone.
+pub(crate) fn lowers_count(_reason: Reason) -> bool {
+    true
 }

@@ -19,6 +19,7 @@
 pub mod address;
 pub mod buffer;
 mod checksum;
+pub mod condition;
 pub mod connection;
 pub mod excerpt;
 pub mod frame;

@@ -8,6 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::condition::Condition;
 use crate::wire::{Conflict, ConflictCause};
 
 /// The state of one shard.
@@ -65,6 +66,8 @@ pub struct ShardReport {
     pub lost_writes: Vec<LostWritesReport>,
     /// Open client connections.
     pub clients: u64,
+    /// What speaks against this shard, by its own findings.
+    pub condition: Condition,
     /// Whether this shard's own flushes have stopped.
     pub disk_stalled: bool,
     /// Whether this shard's flushes are far slower than those of the other nodes.
@@ -77,6 +80,8 @@ pub struct ShardReport {
     pub repair: Option<RepairProgress>,
     /// What is wrong now, with the remedies.
     pub warnings: Vec<String>,
+    /// What each of the `warnings` is about, in the same order.
+    pub warning_topics: Vec<WarningTopic>,
     /// From the proposal of an entry until it is committed, applied and answered by the leader that proposed it.
     pub commit_latency: LatencyTotals,
     /// The write-ahead log.
@@ -160,6 +165,30 @@ pub struct StatusRefusal {
     pub error: String,
 }
 
+/// What a warning is about, for programs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct WarningTopic {
+    /// The kind of trouble, such as `disk_space`.
+    pub code: String,
+    /// The other node that it concerns, if there is one.
+    pub node: Option<u64>,
+}
+
+/// Why a group has lost a leader.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LeaderMove {
+    /// The node that has led.
+    pub from: u64,
+    /// The term in which it has led.
+    pub term: u64,
+    /// The code of the cause, such as `stalled` or `balance`.
+    pub why: String,
+    /// Whether nothing was wrong: an operator or the cluster has asked for the move.
+    pub was_planned: bool,
+}
+
 /// What the controller still has to do, as of its latest plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -235,6 +264,12 @@ pub struct ReplicaReport {
     pub data_bytes: u64,
     /// The size that a snapshot of them would have.
     pub snapshot_bytes: u64,
+    /// What speaks against this replica, beside the condition of its shard.
+    pub condition: Condition,
+    /// On a leader: the members that lag, or take no entries.
+    pub behind: Vec<u64>,
+    /// The latest change of the leader in which this replica has given the group up, or has taken it over.
+    pub leader_move: Option<LeaderMove>,
 }
 
 impl ReplicaReport {

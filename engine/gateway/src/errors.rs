@@ -112,7 +112,7 @@ impl Failure {
 
     /// Whether a node refused a write for want of memory.
     pub(crate) fn is_out_of_memory(&self) -> bool {
-        self.code == Code::Unavailable && self.message.starts_with(wire::OUT_OF_MEMORY)
+        self.code == Code::Unavailable && wire::Lack::of(&self.message) == Some(wire::Lack::Memory)
     }
 }
 

@@ -15,12 +15,14 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringraft_net::condition::Reason;
 use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 use serde::{Deserialize, Serialize};
 
 pub use self::resharding::Resharding;
 pub(crate) use self::survival::spare_voters;
+use crate::verdict::{Counts, Verdict, condition_of_replica, condition_of_shard};
 
 /// The maximum number of groups named in one problem.
 const NAMED_MAX: usize = 4;
@@ -188,22 +190,38 @@ impl ClusterReport {
             }
         }
         let listed_in = |list: fn(&ShardReport) -> &[u64]| self.shards.iter().flat_map(list).copied().collect();
-        for (nodes, what) in [
+        let mut troubles: Vec<(BTreeSet<u64>, String)> = [
             (listed_in(|shard| &shard.doubled_nodes), "runs twice"),
-            (self.nodes_where(|shard| !shard.missing_founders.is_empty()), "is new and waits for other nodes"),
             (listed_in(|shard| &shard.joining_nodes), "is still joining"),
-            (self.nodes_where(|shard| shard.stopping), "is stopping"),
-            (self.nodes_where(|shard| shard.wal.full), "has a full disk"),
-            (self.nodes_where(|shard| shard.disk_stalled), "has a disk that does not answer"),
-            (self.nodes_where(|shard| shard.repair.is_some()), "repairs its log"),
             (self.holders_of_lost_writes(), "holds acknowledged writes that the others have lost"),
             (self.nodes_where(|shard| !shard.damaged_files.is_empty()), "replaces a damaged file"),
-        ] {
+        ]
+        .map(|(nodes, what)| (nodes, String::from(what)))
+        .into();
+        for reason in Reason::ALL.iter().copied().filter(|reason| Verdict::of((*reason).into()).counts < Counts::Fully)
+        {
+            troubles.push((self.nodes_where(|shard| condition_of_shard(shard).has(reason)), in_words(reason)));
+        }
+
+        for (nodes, what) in troubles {
             problems.extend(nodes.into_iter().filter(counts).map(|node| format!("node {node} {what}")));
         }
         problems.dedup();
         problems
     }
+}
+
+/// What a sentence says of a node that does not count fully for this reason.
+fn in_words(reason: Reason) -> String {
+    String::from(match reason {
+        Reason::Stalled => "has a disk that does not answer",
+        Reason::Stopping | Reason::ToldToStop => "is stopping",
+        Reason::Full => "has a full disk",
+        Reason::Repairing => "repairs its log",
+        Reason::LacksLog => "cannot use its log",
+        Reason::Newcomer => "is new and waits for other nodes",
+        other => return format!("is {}", other.code()),
+    })
 }
 
 fn named(groups: &[u32]) -> String {
@@ -265,11 +283,16 @@ fn of_group(
         problems.extend(staying().flat_map(|from| staying().filter_map(|to| missing_link(from, to.node))));
     }
     let follows = |replica: &ReplicaReport| (replica.term, replica.leader) == (leader.term, Some(leading.node));
+    let has_caught_up = |shard: &ShardReport, replica: &ReplicaReport| {
+        // The reasons of its shard are problems of the node, and are named there.
+        let condition = condition_of_replica(shard, replica, Some(leader));
+        let lags = condition.has(Reason::Behind) || condition.has(Reason::Starved);
+        !lags && committed.is_some_and(|committed| replica.last_applied >= committed)
+    };
     for member in voters.iter().chain(&leader.learners).filter(stays) {
         match replicas.get(member) {
             Some((_, replica)) if !follows(replica) => problems.push(format!("node {member} does not hear the leader")),
-            Some((_, replica))
-                if replica.serving && committed.is_some_and(|committed| replica.last_applied >= committed) => {}
+            Some((shard, replica)) if has_caught_up(shard, replica) => {}
             _ => problems.push(format!("node {member} has not caught up")),
         }
     }

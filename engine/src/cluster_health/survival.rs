@@ -8,10 +8,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ringraft_net::status_report::{ReplicaReport, ShardReport};
+use ringraft_net::status_report::ReplicaReport;
 use ringraft_net::wire::Topology;
 
 use super::{ClusterReport, Replicas, missing_link, serving_leader};
+use crate::verdict::{Counts, Verdict, condition_of_replica, condition_of_shard};
 
 /// How many voters of a configuration may fail, of those for which `counts` holds. `None` if they are no majority.
 ///
@@ -102,7 +103,11 @@ fn shows_committed_voters(replicas: &[&ReplicaReport]) -> bool {
 
 /// Those of the `voters` that work, and that all reach each other. Any majority of them can then elect a leader.
 fn dependable_voters(voters: impl Iterator<Item = u64>, replicas: &Replicas<'_>) -> BTreeSet<u64> {
-    let works = |voter: &u64| replicas.get(voter).is_some_and(|(shard, replica)| is_working(shard, replica));
+    let leader = serving_leader(replicas).map(|(_, leader)| leader);
+    let works = |voter: &u64| {
+        let condition = replicas.get(voter).map(|(shard, replica)| condition_of_replica(shard, replica, leader));
+        condition.is_some_and(|condition| Verdict::of(condition).counts == Counts::Fully)
+    };
     let mut dependable: BTreeSet<u64> = voters.filter(works).collect();
 
     // Leave out the voter with the most broken links first, so that a node which is cut off takes no other with it.
@@ -118,14 +123,6 @@ fn dependable_voters(voters: impl Iterator<Item = u64>, replicas: &Replicas<'_>)
     }
 }
 
-/// Whether a replica could vote, acknowledge entries and lead, now and in a moment.
-fn is_working(shard: &ShardReport, replica: &ReplicaReport) -> bool {
-    let can_write = !shard.wal.full && !shard.disk_stalled;
-    let takes_part =
-        shard.missing_founders.is_empty() && shard.repair.is_none() && !shard.holds_lost_writes() && !shard.stopping;
-    replica.serving && can_write && takes_part
-}
-
 /// Whether a leader serves, and a majority follows it. A leader alone proves nothing: it steps down only after a timeout.
 fn is_led_by_majority(replicas: &Replicas<'_>) -> bool {
     let Some((leading, leader)) = serving_leader(replicas) else { return false };
@@ -133,7 +130,8 @@ fn is_led_by_majority(replicas: &Replicas<'_>) -> bool {
     let follows = |voter: u64| {
         replicas.get(&voter).is_some_and(|(shard, replica)| {
             let is_linked = missing_link(leading, voter).is_none();
-            (replica.term, replica.leader) == (leader.term, Some(leading.node)) && is_linked && !shard.disk_stalled
+            let takes_entries = Verdict::of(condition_of_shard(shard)).counts > Counts::No;
+            (replica.term, replica.leader) == (leader.term, Some(leading.node)) && is_linked && takes_entries
         })
     };
     spare_voters(&leader.voters, &leader.outgoing, follows).is_some()

@@ -2,18 +2,20 @@
 //!
 //! It may look at the links to the peers. It sends nothing itself, and cannot make a node lead: the successor still needs
 //! the votes of a quorum.
-//! A leader is *unfit* if its shard is full, slow or drained. A leader that an operator has chosen is *pinned*: it
-//! ignores the cluster's preferred leader until it is deposed or unfit.
+//! A leader is *unfit* if the verdict on its shard says that it must leave (`crate::verdict`). A leader that an operator
+//! has chosen is *pinned*: it ignores the cluster's preferred leader until it is deposed or unfit.
 //! A leader that has taken over to *rescue* a stranded replica (`shard/resources/stranded.rs`) keeps the group until that
 //! replica has its snapshot, even if it is unfit or another node is preferred. Another leader would begin the snapshot anew.
 //! Invariant: at most one operator waits here, and gets one reply within two election timeouts. The time does not
 //! run while the disk is stalled, because the shard then does not tick its groups.
 
+use ringraft_net::condition::Reason;
 use ringraft_net::wire::{AdminRefusal, AdminReply};
 use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferError};
 
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
+use crate::verdict::{Cause, Departure};
 
 /// After a failed attempt to hand over, an unfit leader waits this many election timeouts until the next one.
 const UNFIT_PAUSE_ELECTIONS: u32 = 4;
@@ -32,24 +34,10 @@ pub(crate) enum LeaderChange {
     Campaign,
     /// Elect another leader without waiting for the timeout, because the leader's process has ended.
     Replace,
-    /// Hand over to the best reachable voter that was not asked yet, because the node stops.
-    HandOver,
-    /// Hand over to a voter that is fit to lead, because this one is full, slow or drained. If that fails, keep leading.
-    /// The transfer fails only when an election timeout passes without a commit.
-    Relieve,
-    /// Step down at once, because the disk has stalled (etcd #15247), or this leader cannot commit.
-    /// A reachable voter is asked to start an election.
-    StepDown,
-    /// Ask the best voter to start an election at once, because this node receives nothing, or its round trips are longer
-    /// than an election. Writes that are not committed get an unknown outcome. If that fails, keep leading.
-    Nominate,
-    /// Hand over to the node that the cluster prefers, if that node keeps up.
-    Prefer(NodeId),
-    /// Hand over to this voter, because this node has no memory to apply the log.
-    MakeWay(NodeId),
-    /// Hand over to this voter if it keeps up, because it reaches a replica that needs a leader to free its log, and this
-    /// leader does not (`shard/resources/stranded.rs`).
-    ReachStranded(NodeId),
+    /// Leave the group to the best other voter, in the way that the cause demands.
+    GiveUp(Cause),
+    /// Hand over to this voter, if it can take over.
+    HandTo(NodeId, Cause),
 }
 
 /// An operator who waits for another node to lead.
@@ -78,8 +66,8 @@ pub(crate) struct Leadership {
     pending: Option<PendingTransfer>,
     /// Whether this replica led at its last change of role.
     leads: bool,
-    /// How to hand over, if the shard was found to be full, slow or drained since the last tick.
-    relief: Option<LeaderChange>,
+    /// Why this leader has begun its latest attempt to leave, while that lasts.
+    cause: Option<Cause>,
     /// The ticks until being unfit may cause the next handover.
     unfit_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
@@ -97,7 +85,7 @@ impl Leadership {
             asked: Vec::new(),
             pending: None,
             leads: false,
-            relief: None,
+            cause: None,
             unfit_pause_ticks: 0,
             prefer_pause_ticks: 0,
             is_pinned: false,
@@ -108,6 +96,7 @@ impl Leadership {
 
     pub(super) fn on_elected(&mut self) {
         self.asked = Vec::new();
+        self.cause = None;
         self.unfit_pause_ticks = 0;
         self.prefer_pause_ticks = 0;
         self.leads = true;
@@ -146,16 +135,9 @@ impl Leadership {
         std::mem::take(&mut self.leads) && self.prefer_pause_ticks == 0 && self.pending.is_none()
     }
 
-    /// Notes that the shard is slow or drained, or that a write was refused because its disk is full.
-    pub(crate) fn on_unfit(&mut self) {
-        self.relief.get_or_insert(LeaderChange::Relieve);
-        self.is_pinned = false;
-    }
-
-    /// Notes that the shard's link is so slow that an election takes less time than committing the entries that wait.
-    pub(crate) fn on_far_too_slow(&mut self) {
-        self.relief = Some(LeaderChange::Nominate);
-        self.is_pinned = false;
+    /// Why this replica has tried to leave, if that attempt lasts or has just succeeded.
+    pub(super) fn cause(&self) -> Option<Cause> {
+        self.cause
     }
 
     /// Lets a node that begins to stop ask every voter once more.
@@ -166,21 +148,20 @@ impl Leadership {
     /// Whether no transfer is in progress or planned.
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
         let pauses = self.unfit_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
-        self.relief.is_none()
-            && !pauses
+        !pauses
             && self.chosen_ticks == 0
             && self.rescue.is_none()
             && self.pending.is_none()
             && core.transfer_target().is_none()
     }
 
-    /// Counts one tick. Returns how to hand over, if the shard is unfit. Writes wait during a handover,
-    /// so it is tried only now and then.
-    pub(super) fn tick(&mut self, core: &RaftCore) -> Option<LeaderChange> {
+    /// Counts one tick.
+    pub(super) fn tick(&mut self, core: &RaftCore) {
         if let Some(pending) = &mut self.pending {
             pending.ticks_left = pending.ticks_left.saturating_sub(1);
         }
         if core.transfer_target().is_none() {
+            self.cause = None;
             self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
         }
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
@@ -191,77 +172,109 @@ impl Leadership {
                 self.rescue = None;
             }
         }
-        self.relief.take().filter(|_| self.unfit_pause_ticks == 0)
     }
 
     /// Asks the core for a change. Returns whether the core has started it.
     pub(super) fn start(&mut self, change: LeaderChange, core: &mut RaftCore, peers: &Peers) -> bool {
-        let successors = successors(core, peers);
         match change {
-            LeaderChange::Relieve | LeaderChange::Prefer(_) | LeaderChange::ReachStranded(_)
-                if self.rescue.is_some() =>
-            {
-                return false;
-            }
             LeaderChange::Campaign => core.campaign(),
             LeaderChange::Replace => core.give_up_leader(),
-            LeaderChange::StepDown => match successors.first() {
-                Some(successor) => core.step_down_for(*successor),
-                None => core.step_down(),
-            },
-            LeaderChange::Nominate => {
+            LeaderChange::GiveUp(cause) if self.give_up(cause, core, peers) => self.cause = Some(cause),
+            LeaderChange::HandTo(to, cause) if self.hand_to(to, cause, core, peers) => self.cause = Some(cause),
+            LeaderChange::GiveUp(_) | LeaderChange::HandTo(..) => return false,
+        }
+        true
+    }
+
+    fn give_up(&mut self, cause: Cause, core: &mut RaftCore, peers: &Peers) -> bool {
+        let successors = successors(core, peers);
+        let departure = cause.departure();
+
+        // Writes wait during a handover, so a cause that lasts leads to one only now and then.
+        let lasts = matches!(cause, Cause::Condition(_)) && departure <= Departure::Nominating;
+        if lasts {
+            self.is_pinned = false;
+            if self.unfit_pause_ticks > 0 {
+                return false;
+            }
+        }
+
+        let group = self.group;
+        let fit = successors.iter().copied().filter(|node| peers.table.verdict_in(group, *node).may_lead());
+        match departure {
+            Departure::AtOnce => {
+                match successors.first() {
+                    Some(successor) => core.step_down_for(*successor),
+                    None => core.step_down(),
+                }
+                true
+            }
+            Departure::Hurried => {
+                let Some(to) = successors.iter().copied().find(|node| !self.asked.contains(node)) else { return false };
+                self.transfer(to, core)
+            }
+            Departure::Nominating => {
                 // An election is of use only if the others can hold it among themselves.
                 let have_quorum = core.membership().has_quorum(|voter| successors.contains(&voter));
-                let able = successors.into_iter().filter(|node| peers.table.may_lead(*node).if_needed);
-                let Some(to) = self.next_to_ask(able).filter(|_| have_quorum) else { return false };
+                let Some(to) = self.next_to_ask(fit).filter(|_| have_quorum) else { return false };
                 core.nominate(to);
                 self.note_asked(to, core);
+                true
             }
-            LeaderChange::HandOver | LeaderChange::Relieve => {
-                let stops = matches!(change, LeaderChange::HandOver);
-                let able = |node: &NodeId| {
-                    if stops { !self.asked.contains(node) } else { peers.table.may_lead(*node).if_needed }
-                };
-                let Some(to) = self.next_to_ask(successors.into_iter().filter(able)) else { return false };
-                if core.transfer_leadership(to).is_err() {
-                    return false;
-                }
-                if !stops {
-                    core.let_transfer_wait_for_backlog();
-                }
-                self.note_asked(to, core);
-            }
-            LeaderChange::MakeWay(to) => {
+            Departure::InOrder => self.next_to_ask(fit).is_some_and(|to| self.transfer_after_backlog(to, core)),
+        }
+    }
+
+    fn hand_to(&mut self, to: NodeId, cause: Cause, core: &mut RaftCore, peers: &Peers) -> bool {
+        let keeps_up = is_in_state(to, ProgressState::Replicate, core);
+        let election_ticks = core.config().election_ticks_max;
+
+        match cause {
+            // This leader serves nobody, so it waits neither for a rescue nor for the successor to keep up.
+            Cause::Condition(Reason::Starved) => {
                 if self.unfit_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
                     return false;
                 }
-                self.unfit_pause_ticks = core.config().election_ticks_max;
+                self.unfit_pause_ticks = election_ticks;
+                true
             }
-            LeaderChange::ReachStranded(to) => {
-                if self.unfit_pause_ticks > 0 || !is_in_state(to, ProgressState::Replicate, core) {
+            Cause::Stranded => {
+                if self.unfit_pause_ticks > 0 || !keeps_up || self.rescue.is_some() {
                     return false;
                 }
                 // A voter that has failed to take over is passed over once, so that another one gets its turn.
-                if self.asked.pop_if(|asked| *asked == to).is_some() || core.transfer_leadership(to).is_err() {
-                    return false;
-                }
-                core.let_transfer_wait_for_backlog();
-                self.note_asked(to, core);
+                self.asked.pop_if(|asked| *asked == to).is_none() && self.transfer_after_backlog(to, core)
             }
-            LeaderChange::Prefer(to) => {
-                // The cluster repeats its preference, and a leader takes no requests during a transfer. So a node that
-                // accepts no entries, for example because its disk has stalled, is not asked. In an idle group such a node
-                // seems to keep up, so a pause lets writes through between two attempts.
-                let is_fit = peers.table.may_lead(to).for_balance;
-                let is_able = successors.contains(&to) && is_in_state(to, ProgressState::Replicate, core) && is_fit;
-                let is_possible = is_able && !self.is_pinned && core.transfer_target().is_none();
-                if !is_possible || self.prefer_pause_ticks > 0 || core.transfer_leadership(to).is_err() {
+            // The cluster repeats its preference, and a leader takes no requests during a transfer. In an idle group a node
+            // whose disk has just hung seems to keep up, so a pause lets writes through between two attempts.
+            _ => {
+                let is_welcome = peers.table.verdict_in(self.group, to).may_get_leaders;
+                let is_able = keeps_up && peers.is_connected(to) && is_welcome;
+                let is_free = !self.is_pinned && self.rescue.is_none() && self.prefer_pause_ticks == 0;
+                if !is_able || !is_free || core.transfer_leadership(to).is_err() {
                     return false;
                 }
-                self.prefer_pause_ticks = PREFER_PAUSE_ELECTIONS * core.config().election_ticks_max;
+                self.prefer_pause_ticks = PREFER_PAUSE_ELECTIONS * election_ticks;
+                true
             }
         }
-        true
+    }
+
+    fn transfer(&mut self, to: NodeId, core: &mut RaftCore) -> bool {
+        let has_begun = core.transfer_leadership(to).is_ok();
+        if has_begun {
+            self.note_asked(to, core);
+        }
+        has_begun
+    }
+
+    /// Begins a transfer that fails only when an election timeout passes without a commit. A rescue comes first.
+    fn transfer_after_backlog(&mut self, to: NodeId, core: &mut RaftCore) -> bool {
+        let has_begun = self.rescue.is_none() && self.transfer(to, core);
+        if has_begun {
+            core.let_transfer_wait_for_backlog();
+        }
+        has_begun
     }
 
     /// The first of these voters that was not asked to take over yet, or else the one that was asked longest ago.
@@ -319,6 +332,7 @@ impl Leadership {
         }
         let ticks_left = TRANSFER_ELECTIONS * core.config().election_ticks_max;
         self.pending = Some(PendingTransfer { requester, to: target, ticks_left });
+        self.cause = Some(Cause::Operator);
         Ok(target)
     }
 
@@ -366,7 +380,7 @@ pub(super) fn successors(core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
     let voters = core.progress().filter(|(node, ..)| core.membership().is_voter(*node));
     let mut reachable: Vec<_> = voters.filter(|(node, ..)| peers.is_connected(*node)).collect();
     reachable.sort_unstable_by_key(|(node, match_index, ..)| {
-        (peers.table.reluctance(*node), std::cmp::Reverse(*match_index), *node)
+        (peers.table.verdict(*node).reluctance, std::cmp::Reverse(*match_index), *node)
     });
     reachable.into_iter().map(|(node, ..)| node).collect()
 }

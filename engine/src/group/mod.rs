@@ -41,6 +41,7 @@ pub(crate) mod apply;
 mod catch_up;
 mod command_rules;
 pub(crate) mod digests;
+pub(crate) mod leader_moves;
 pub(crate) mod leadership;
 mod log_time;
 pub(crate) mod membership;
@@ -57,6 +58,7 @@ mod tail;
 pub(crate) mod watches;
 pub(crate) mod writes;
 
+use ringraft_net::condition::{Condition, Reason};
 use ringraft_net::wire::{AdminReply, LogTimeReading, Pins, SnapshotAnswer, SnapshotPiece};
 use ringraft_raft::{
     EntryId, GroupId, HardState, Index, Message, NodeId, Quiesced, RaftCore, ReadContext, Ready, Reluctance, Role,
@@ -65,6 +67,7 @@ use ringraft_wal::{Durable, ReadTicket, SnapshotDone};
 
 use self::apply::AppliedState;
 use self::catch_up::CatchUp;
+use self::leader_moves::LeaderMoves;
 use self::leadership::{LeaderChange, Leadership};
 use self::membership::driver::MembershipDriver;
 use self::memory::Footprint;
@@ -123,6 +126,7 @@ pub(crate) struct Group {
     pub(crate) snapshots: Snapshots,
     pub(crate) members: MembershipDriver,
     pub(crate) leadership: Leadership,
+    pub(crate) leader_moves: LeaderMoves,
     pub(crate) stats: ReplicaStats,
     /// Moves uncommitted entries to the end of the log, so that its oldest segment can be freed.
     tail: TailMover,
@@ -162,6 +166,7 @@ impl Group {
             snapshots,
             members: MembershipDriver::new(settings.live.catch_up_bytes),
             leadership: Leadership::new(id),
+            leader_moves: LeaderMoves::default(),
             stats: ReplicaStats::default(),
             ready: Ready::default(),
             tail: TailMover::default(),
@@ -212,6 +217,16 @@ impl Group {
         self.state.memory.is_closed() || self.snapshots.are_starved()
     }
 
+    /// What speaks against this replica, beside the condition of its shard.
+    pub(crate) fn condition(&self) -> Condition {
+        Condition::of([(Reason::Starved, self.is_starved()), (Reason::Behind, !self.state.is_serving())])
+    }
+
+    /// On a leader: the other members that lag, or take no entries.
+    pub(crate) fn lagging(&self, peers: &Peers) -> Vec<NodeId> {
+        self.members.lagging(self.id(), self.core(), peers)
+    }
+
     /// The memory of this replica's state machine, and of any state that is being built from a snapshot.
     pub(crate) fn footprint(&self) -> Footprint {
         self.snapshots.footprint(self.state.machine())
@@ -231,8 +246,11 @@ impl Group {
     }
 
     /// The view from which status and metrics are built.
-    pub(crate) fn inspect(&self) -> Inspector<'_> {
+    pub(crate) fn inspect<'a>(&'a self, peers: &'a Peers) -> Inspector<'a> {
         Inspector {
+            peers,
+            condition: self.condition(),
+            leader_move: self.leader_moves.latest,
             id: self.id(),
             core: self.core(),
             state: &self.state,

@@ -46,10 +46,11 @@ use super::apply::AppliedState;
 use super::command_rules;
 use super::log_time::{new_offsets, voter_clocks};
 use super::membership::driver::{MembershipAction, epoch_write};
+use super::membership::proof::probe_write;
 use super::replication::EntrySize;
 use super::rules::{self, WriteStage};
 use super::snapshots::receive::Installed;
-use super::writes::{LogFull, Proposal};
+use super::writes::Proposal;
 use crate::background::{Pace, Task};
 use crate::ports::clients::Requester;
 use crate::ports::io::Io;
@@ -57,6 +58,7 @@ use crate::ports::peer_table::VoterClocks;
 use crate::rounds::TurnPlan;
 use crate::state_machine::REMOVAL_BYTES;
 use crate::topology::CONTROL_GROUP;
+use crate::verdict::Cause;
 
 /// The records that come with a call of [`Group::advance`].
 #[derive(Clone, Copy)]
@@ -214,11 +216,6 @@ impl Group {
         let Self { replication, writes, stats, .. } = self;
         if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
             writes.refuse_full(full, plan.passes_disk, self.state.position(), &mut io.replies(&mut stats.tally));
-
-            // Another voter may have space, so a tick will try to hand the group over.
-            if full == LogFull::DiskFull {
-                self.leadership.on_unfit();
-            }
         }
 
         // This comes last, because each proposal makes the core send to all followers again.
@@ -267,6 +264,8 @@ impl Group {
     /// Notifies the parts that the role, the leader or the term has changed.
     fn on_role_changed(&mut self, io: &mut Io) {
         self.stats.count_role(self.id(), &self.replication.core, &mut io.metrics, io.now_us);
+        let own_cause = self.leadership.cause().or(self.members.is_handing_over().then_some(Cause::Members));
+        self.leader_moves.follow(&self.replication.core, own_cause, &io.peers.table);
 
         // A request for a read index that is still in flight has gone to the former leader.
         self.read_server(io).fail_unconfirmed_follower_reads();
@@ -603,11 +602,7 @@ impl Group {
         self.ask_for_refused(io);
         self.replication.append_loss_note(&mut io.storage);
         self.replication.withdraw_if_full(&io.storage);
-
-        // A leader whose shard is full, slow or drained tries now and then to hand the group over.
-        if let Some(change) = self.leadership.tick(&self.replication.core) {
-            self.change_leader(change, io);
-        }
+        self.leadership.tick(&self.replication.core);
 
         // This ticks the core, which may begin an election or make heartbeats.
         self.replication.tick(&io.storage, io.is_log_set_aside);
@@ -665,9 +660,10 @@ impl Group {
         let core = &mut self.replication.core;
         self.snapshots.stop_sending(|node| !core.membership().contains(node), &mut io.snapshots);
 
-        let Some(action) = self.members.tick(core, &self.state, &io.peers) else { return };
+        let Some(action) = self.members.tick(core, &self.state, &io.peers, io.now_us) else { return };
         match action {
             MembershipAction::LogEpoch(epoch) => self.queue_epoch(epoch, io.now_us),
+            MembershipAction::Probe => self.queue_probe(io.now_us),
             MembershipAction::AwaitSpace(node) => self.warn_of_full_target(node, io),
             MembershipAction::HandOver => self.advance(Input::Nothing, io), // sends the messages of the handover
             MembershipAction::Propose(membership) => self.advance(Input::Membership(&membership), io),
@@ -688,6 +684,14 @@ impl Group {
         }
     }
 
+    /// Queues an entry that changes nothing, so that the members can show that they flush.
+    fn queue_probe(&mut self, now_us: u64) {
+        // Every tick asks for the entry until the log has grown.
+        if !self.writes.contains(Requester::PROOF) {
+            self.writes.push(probe_write(now_us));
+        }
+    }
+
     /// Tells the operator that the group cannot move to `node`.
     fn warn_of_full_target(&self, node: NodeId, io: &mut Io) {
         let group = self.id().0;
@@ -697,8 +701,9 @@ impl Group {
             "group {group} waits to move to node {node}, whose memory or disk has no space for its {mib} MiB: \
              give that node more, delete keys, or remove the node"
         );
-        io.warnings.state("moving groups", text);
-        io.warnings.call_operator("moving groups");
+        io.warnings.state("moving_groups", text);
+        io.warnings.concerns("moving_groups", NodeId(node));
+        io.warnings.call_operator("moving_groups");
     }
 
     /// Lets a leader delete one key that has outlived its lease. Returns whether such a key exists.

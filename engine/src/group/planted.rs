@@ -122,3 +122,7 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
 pub(crate) fn drops_absent_voters_first(future_voters: &[NodeId], lacks_log: impl Fn(NodeId) -> bool) -> bool {
     !is_active(Mutant::RemovalWaitsForRepair) && sound::drops_absent_voters_first(future_voters, lacks_log)
 }
+
+pub(crate) fn needs_proof() -> bool {
+    sound::needs_proof() && !is_active(Mutant::VoterWithoutProof)
+}

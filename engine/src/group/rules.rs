@@ -174,3 +174,8 @@ pub(crate) fn chunk_window_bytes(core: &RaftCore) -> u64 {
 pub(crate) fn drops_absent_voters_first(future_voters: &[NodeId], lacks_log: impl Fn(NodeId) -> bool) -> bool {
     future_voters.iter().copied().any(lacks_log)
 }
+
+/// A change of voters relies only on members that have just flushed. Heartbeats also come from a node whose disk hangs.
+pub(crate) fn needs_proof() -> bool {
+    true
+}

@@ -1,13 +1,16 @@
 //! Read-only reports on a replica: for operators, for metrics, for other nodes and for the simulator's checkers.
 
+use ringraft_net::condition::Condition;
 use ringraft_net::status_report::{FollowerReport, ReplicaReport, TargetReport};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, ProgressState, RaftCore, Role};
 
 use super::apply::AppliedState;
+use super::leader_moves::Move;
 use super::membership::driver::MembershipDriver;
 use super::stats::{ReplicaStats, reported_role};
 use crate::metrics::group_requests::RequestCounts;
 use crate::metrics::sample::{FollowerSample, GroupSample, GroupSums};
+use crate::ports::peers::Peers;
 use crate::ports::views::{GroupView, MembershipView};
 
 /// A read-only view of a replica, from which the reports are built.
@@ -20,6 +23,9 @@ pub(crate) struct Inspector<'a> {
     pub(super) durable_index: Index,
     pub(super) snapshot_state: u64,
     pub(super) waiting: usize,
+    pub(super) peers: &'a Peers,
+    pub(super) condition: Condition,
+    pub(super) leader_move: Option<Move>,
 }
 
 impl Inspector<'_> {
@@ -69,6 +75,9 @@ impl Inspector<'_> {
             followers,
             data_bytes: self.state.machine.data_bytes(),
             snapshot_bytes: self.state.machine.snapshot_bytes(),
+            condition: self.condition,
+            behind: if leader { numbers(&self.members.lagging(self.id, self.core, self.peers)) } else { Vec::new() },
+            leader_move: self.leader_move.map(Move::report),
         }
     }
 

@@ -582,6 +582,7 @@ fn log_notice(notice: Notice) {
 fn log_group_change(change: GroupChange) {
     match change {
         GroupChange::Led { group, term, leader } => info!(group, term, leader, "the group has a leader"),
+        GroupChange::Moved { group, from, why } => info!(group, from, why, "the leader has moved"),
         GroupChange::Leaderless { group, term } => info!(group, term, "the group has no leader that this node hears"),
         GroupChange::Members { group, voters, learners } => {
             info!(group, ?voters, ?learners, "the group has other members");

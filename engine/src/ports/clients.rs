@@ -120,6 +120,9 @@ impl Requester {
 
     /// The internal requester for the write that sets the rules of commands.
     pub(crate) const RULES: Self = Self { correlation: 6, ..Self::NOBODY };
+
+    /// The internal requester for the entry by which members prove that they flush.
+    pub(crate) const PROOF: Self = Self { correlation: 7, ..Self::NOBODY };
 }
 
 /// A read that is ready to be answered, but is held until its connection and a turn have space for the reply.

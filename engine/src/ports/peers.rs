@@ -169,6 +169,7 @@ impl Peers {
 
     /// The handshake with `node` is done.
     pub fn connected(&mut self, node: NodeId, protocol: u16) {
+        self.table.link(node);
         if let Some(peer) = self.find(node) {
             peer.connected = true;
             peer.protocol = protocol;

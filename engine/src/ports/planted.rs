@@ -20,10 +20,6 @@ pub(crate) fn clocks_that_count(
     Some(if is_active(Mutant::OwnClockBelieved) { (own_ms, own_ms) } else { of_majority })
 }
 
-pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
-    is_active(Mutant::UnfitNodePreferred) || sound::may_get_groups(is_fit, is_on_probation)
-}
-
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     if is_active(Mutant::FlappingNodePreferred) { 0 } else { sound::next_probation_us(last_us, least_us) }
 }

@@ -39,11 +39,6 @@ pub(crate) fn clocks_that_count(
     Some((earliest_ms, latest_ms))
 }
 
-/// The balance of leaders gives no group to a node that is slow, full, drained, still applying, or on probation.
-pub(crate) fn may_get_groups(is_fit: bool, is_on_probation: bool) -> bool {
-    is_fit && !is_on_probation
-}
-
 /// The length of a node's next probation: twice that of its last one, and at least `least_us`.
 pub(crate) fn next_probation_us(last_us: u64, least_us: u64) -> u64 {
     (2 * last_us).max(least_us)

@@ -1,9 +1,14 @@
 //! What is wrong now, in sentences for the log and the status. A part that retries after an error reports it here.
 //!
+//! A *topic* is a code in snake case. Programs read it, so it stays as it is, while a text may change.
+//!
 //! Invariants: a topic has one warning, the latest. It is logged when it begins, once a minute while it is repeated, and
 //! when it ends.
 
 use std::collections::BTreeMap;
+
+use ringraft_net::status_report::WarningTopic;
+use ringraft_raft::NodeId;
 
 /// A warning is logged again after this time.
 const AGAIN_US: u64 = 60_000_000;
@@ -14,15 +19,15 @@ const STATE_US: u64 = 2_500_000;
 const ERROR_US: u64 = 60_000_000;
 
 /// The topic of snapshots that cannot be taken.
-pub(crate) const SNAPSHOTS: &str = "taking snapshots";
+pub(crate) const SNAPSHOTS: &str = "taking_snapshots";
 /// The topic of a leader's snapshot that is ignored because the data does not fit.
-pub(crate) const OUTGROWN: &str = "too much data";
+pub(crate) const OUTGROWN: &str = "too_much_data";
 
 /// A line for the node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WarningLine {
-    /// What it is about, in a few words.
+    /// The code of what it is about.
     pub topic: &'static str,
     /// The cause and the remedy; `None` if the trouble has ended.
     pub text: Option<String>,
@@ -35,6 +40,8 @@ struct OpenWarning {
     logged_us: Option<u64>,
     /// The problem does not end by itself.
     needs_operator: bool,
+    /// The other node that it concerns.
+    node: Option<NodeId>,
 }
 
 /// The warnings of a shard.
@@ -64,8 +71,15 @@ impl Warnings {
     /// Reports something that an operator should see for `lasts_us`.
     pub(crate) fn raise(&mut self, topic: &'static str, text: String, lasts_us: u64) {
         let logged_us = self.open.get(topic).and_then(|open| open.logged_us).filter(|us| self.now_us < us + AGAIN_US);
-        self.open
-            .insert(topic, OpenWarning { text, until_us: self.now_us + lasts_us, logged_us, needs_operator: false });
+        let until_us = self.now_us + lasts_us;
+        self.open.insert(topic, OpenWarning { text, until_us, logged_us, needs_operator: false, node: None });
+    }
+
+    /// Notes that the open warning on `topic` concerns another node.
+    pub(crate) fn concerns(&mut self, topic: &str, node: NodeId) {
+        if let Some(open) = self.open.get_mut(topic) {
+            open.node = Some(node);
+        }
     }
 
     /// Marks the open warning on `topic` as one that keeps a replica from recovering until an operator acts.
@@ -85,6 +99,12 @@ impl Warnings {
     /// The present warnings.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         self.open.values().filter(|open| self.now_us < open.until_us).map(|open| &open.text[..])
+    }
+
+    /// The topics of the present warnings, in the order of their texts.
+    pub(crate) fn topics(&self) -> impl Iterator<Item = WarningTopic> {
+        let present = self.open.iter().filter(|(_, open)| self.now_us < open.until_us);
+        present.map(|(code, open)| WarningTopic { code: String::from(*code), node: open.node.map(|node| node.0) })
     }
 
     /// Sets the time, once per tick.

@@ -481,7 +481,8 @@ impl NodeBoard {
 
     /// How many further nodes may fail, by the samples of all shards. It is 0 while a shard has published none, because
     /// nothing is known of that shard's groups.
-    pub(crate) fn failures_survived(&self) -> u32 {
+    #[must_use]
+    pub fn failures_survived(&self) -> u32 {
         let of_shard = |post: &ShardPost| post.sample.as_ref().map_or(0, |sample| sample.failures_survived);
         self.posts.iter().map(of_shard).min().unwrap_or(0)
     }

@@ -17,16 +17,57 @@ use super::{Shard, Target, links};
 use crate::group::leadership::LeaderChange;
 use crate::ports::clients::ConnectionId;
 use crate::topology::{CONTROL_GROUP, Topology};
+use crate::verdict::Cause;
 
 impl Shard {
     /// Exchanges state with the node's other shards. The host calls it after each tick.
     pub fn exchange(&mut self, board: &mut NodeBoard) {
-        let is_source = self.settings.shard == 0;
+        // 1. Learn what holds for the whole node. The later steps act on this topology.
+        self.read_node_state(board);
+        self.exchange_topology_and_users(board);
+
+        // 2. Put on the board what the node must store before this shard may go on.
+        self.exchange_promises(board);
+
+        // 3. Do what the leader of group 0 and the operator have asked for.
+        self.follow_transfer_requests(board);
+        if let Some(live) = self.reloads.exchange(board, &mut port!(self).for_reloads()) {
+            self.set_live(live);
+        }
+
+        // 4. Share the load, the memory and the disk. That sets the limits of the next tick.
+        self.io.background.others = board.exchange_activity(self.settings.shard, self.io.background.activity());
+        let pressure = self.resources.measure(board, self.buffers.bytes(), &port!(self));
+        if pressure.is_full() {
+            self.note_shortage();
+        }
+        self.resources.enforce(&pressure, &self.speed, board, &mut port!(self));
+
+        // 5. Report. Shard 0 comes last, because it sends and plans from what all shards have published.
+        self.control.gossip.publish(board, &mut port!(self));
+        if self.settings.is_report_due(self.ticks) {
+            self.end_second(board);
+        }
+        if self.settings.shard == 0 {
+            self.control.tick(board, &mut port!(self));
+            board.restart_if_left_behind();
+        }
+    }
+
+    fn read_node_state(&mut self, board: &mut NodeBoard) {
         self.control.read_board(board);
-        board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
-        self.fitness.is_drained = board.is_drained;
         self.io.peers.table.last_resorts = Arc::clone(&board.last_resorts);
+
+        // An operator may ask any shard to drain the node.
+        board.is_drained = self.control.drain_request.take().unwrap_or(board.is_drained);
+        self.findings.is_drained = board.is_drained;
+    }
+
+    /// Shard 0 reads both from group 0, and the other shards get them from the board.
+    fn exchange_topology_and_users(&mut self, board: &mut NodeBoard) {
+        let is_source = self.settings.shard == 0;
         if is_source {
+            // A repair needs the list of nodes before it has group 0 again, so it takes the word of the peers.
             let topology = match self.repair.asks_about(CONTROL_GROUP) {
                 false => self.control.lead.read_topology(&mut port!(self)),
                 true => self.control.reported_topology(&self.settings).cloned(),
@@ -36,57 +77,57 @@ impl Shard {
             }
             self.control.users.publish(board);
         }
+
         self.control.users.adopt(board, &mut port!(self).for_users());
         self.adopt(Arc::clone(board.meet(&self.settings.topology, is_source)));
         if self.control.has_new_contacts(&self.settings) {
             self.meet_contacts();
         }
+    }
+
+    /// Exchanges the oldest protocol of the cluster, the positions that peers were told, and the founders' admissions.
+    fn exchange_promises(&mut self, board: &mut NodeBoard) {
         links::observe_protocols(Some(board.cluster_protocol), &mut port!(self));
         board.cluster_protocol.merge(self.io.peers.cluster_protocol);
+
         let is_saved = board.is_promise_record_saved();
         self.witness.exchange(&mut board.promises, is_saved, !self.repair.is_log_new(), &mut port!(self));
         self.founding.follow(board.introductions(), self.ticks);
+    }
+
+    fn follow_transfer_requests(&mut self, board: &mut NodeBoard) {
         let stays = self.settings.topology.node(self.settings.node).is_some_and(|node| node.is_placeable());
         for (group, to) in board.take_transfer_requests(self.settings.shard) {
-            if let Some(replica) = self.groups.get_mut(group) {
-                if !stays {
-                    replica.unpin();
-                }
-                replica.change_leader(LeaderChange::Prefer(to), &mut self.io);
+            let Some(replica) = self.groups.get_mut(group) else { continue };
+
+            // A pin must not keep a node in the cluster.
+            if !stays {
+                replica.unpin();
             }
+            replica.change_leader(LeaderChange::HandTo(to, Cause::Balance), &mut self.io);
         }
-        self.io.background.others = board.exchange_activity(self.settings.shard, self.io.background.activity());
-        if let Some(live) = self.reloads.exchange(board, &mut port!(self).for_reloads()) {
-            self.set_live(live);
-        }
-        let pressure = self.resources.measure(board, self.buffers.bytes(), &port!(self));
-        if pressure.is_full() {
-            self.fitness.on_full();
-        }
-        self.resources.enforce(&pressure, &self.fitness, board, &mut port!(self));
-        self.control.gossip.publish(board, &mut port!(self));
-        if self.settings.is_report_due(self.ticks) {
-            let link_tests = &mut self.fitness.link_tests;
-            link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
-            self.watch_disk_queue(board);
-            self.io.metrics.end_second();
-            board.publish_sample(self.settings.shard, self.sample(board.known()));
-            board.note_transitions(self.io.metrics.take_transitions());
-            self.follow_topology();
-            if self.is_short_of_memory() {
-                self.io.storage.wal.free_spare_buffers();
-                self.io.peers.free_spare_buffers();
-            }
-        }
-        if is_source {
-            self.control.tick(board, &mut port!(self));
-            board.restart_if_left_behind();
+    }
+
+    /// Once a second: publishes the measurements, and retries the changes of replicas that had to wait.
+    fn end_second(&mut self, board: &mut NodeBoard) {
+        let link_tests = &mut self.speed.link_tests;
+        link_tests.others_bytes = board.exchange_sent_bytes(self.settings.shard, link_tests.own_bytes());
+        self.watch_disk_queue(board);
+
+        self.io.metrics.end_second();
+        board.publish_sample(self.settings.shard, self.sample(board.known()));
+        board.note_transitions(self.io.metrics.take_transitions());
+
+        self.follow_topology();
+        if self.is_short_of_memory() {
+            self.io.storage.wal.free_spare_buffers();
+            self.io.peers.free_spare_buffers();
         }
     }
 
     /// Once a second: posts how long this shard's flushes take. Shard 0 judges those of the whole node.
     fn watch_disk_queue(&mut self, board: &mut NodeBoard) {
-        let cost = self.fitness.cost();
+        let cost = self.speed.cost();
         let are_queued = self.io.rounds.are_flushes_queued();
         board.post_flushes(
             self.settings.shard,

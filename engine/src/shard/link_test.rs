@@ -3,7 +3,7 @@
 //! # The problem
 //!
 //! A leader behind a slow link fills that link, and its round trips grow to seconds. Its followers send little, so their
-//! round trips stay short, even if their links are just as slow. A comparison of round trips (`fitness.rs`) would then
+//! round trips stay short, even if their links are just as slow. A comparison of round trips (`speed.rs`) would then
 //! pass the groups from node to node for nothing. So the leader, the *suspect*, asks the peers that seem faster to load
 //! their own links for a moment.
 //!
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use ringraft_net::wire::{LinkTest, LinkTestStep, PADDING_BYTES_MAX};
 use ringraft_raft::NodeId;
 
-use super::port::FitnessPort;
+use super::port::SpeedPort;
 use super::rules;
 use super::settings::ShardSettings;
 
@@ -118,7 +118,7 @@ impl LinkTests {
     }
 
     /// Asks peers to test their links with the load of this shard, whose round trips take `own_us`.
-    pub(super) fn ask(&self, testers: &[NodeId], own_us: u64, shard: &mut FitnessPort<'_>) {
+    pub(super) fn ask(&self, testers: &[NodeId], own_us: u64, shard: &mut SpeedPort<'_>) {
         if self.node_bytes_in(own_us, shard.settings) < LOAD_BYTES_MIN {
             return;
         }
@@ -156,7 +156,7 @@ impl LinkTests {
     }
 
     /// Takes the next step of a test, as the tester, as its other peer, or as the suspect.
-    pub(super) fn on_message(&mut self, from: NodeId, test: LinkTest, shard: &mut FitnessPort<'_>) {
+    pub(super) fn on_message(&mut self, from: NodeId, test: LinkTest, shard: &mut SpeedPort<'_>) {
         match test.step {
             LinkTestStep::Request => {
                 // The padding must leave the send queue to the entries, also if that queue is small.
@@ -189,7 +189,7 @@ impl LinkTests {
     }
 }
 
-fn send(test: LinkTest, to: NodeId, shard: &mut FitnessPort<'_>) {
+fn send(test: LinkTest, to: NodeId, shard: &mut SpeedPort<'_>) {
     shard.peers.send_frame(to, |out| test.append_frame(out));
 }
 

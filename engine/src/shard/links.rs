@@ -14,10 +14,11 @@ use ringraft_net::wire::append_no_leases;
 use ringraft_raft::{GroupId, NodeId};
 
 use super::port::ShardPort;
-use super::rules;
+use super::{leading, rules};
 use crate::group::Group;
 use crate::group::leadership::LeaderChange;
 use crate::ports::cluster_protocol::ClusterProtocol;
+use crate::verdict::Cause;
 
 /// Over a full link, entries that were not acknowledged are sent again after this many times the usual wait.
 const RESEND_FACTOR: u64 = 16;
@@ -68,11 +69,7 @@ impl LinkWatch {
         // begin to wait once it has stepped down. If it cannot send, they are about to campaign anyway.
         self.deaf_ticks = self.deaf_ticks.saturating_add(1);
         if self.deaf_ticks == shard.settings.consensus.election_ticks_min {
-            for id in led_by(shard.settings.node, shard) {
-                if let Some(group) = shard.groups.get_mut(id) {
-                    group.change_leader(LeaderChange::Nominate, shard.io);
-                }
-            }
+            leading::give_up_all(Cause::Deaf, shard);
         }
 
         // Over a full link, only every `RESEND_FACTOR`-th tick counts toward resending entries.

@@ -22,7 +22,7 @@ impl Shard {
         let log_bytes = io.storage.wal.stats().bytes_written;
 
         // If clients only read, no write shows that a copy fills the network. The round trips to the peers still do.
-        let slowest_write_us = io.rounds.take_slowest_write_us().max(self.fitness.cost().quorum_us);
+        let slowest_write_us = io.rounds.take_slowest_write_us().max(self.speed.cost().quorum_us);
         let served = Served { requests, log_bytes, slowest_write_us };
         io.background.tick(served, self.settings.live.copies, self.settings.consensus.tick_us, io.now_us);
 

@@ -56,7 +56,7 @@ impl Shard {
                  writes. The shard takes no part until all nodes have told it what it may have promised",
                 node.0, self.settings.shard
             );
-            self.io.warnings.error("older copy", text);
+            self.io.warnings.error("older_copy", text);
         }
     }
 

@@ -91,10 +91,9 @@ impl Shard {
             Tagged::Conflict(conflict) => self.witness.conflicts.on_notice(from, conflict, shard.settings),
             Tagged::Testimony(_) => return Err(PeerError::Kind(FrameKind::Report)), // it is part of a handshake
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
-            Tagged::Standing(standing) => {
-                self.fitness.on_standing(from, standing, self.has_usable_log(), &mut port!(self).for_fitness());
-            }
-            Tagged::LinkTest(test) => self.fitness.link_tests.on_message(from, test, &mut port!(self).for_fitness()),
+            Tagged::Condition(condition) => shard.io.peers.table.record_condition(from, condition),
+            Tagged::Standing(standing) => self.speed.on_standing(from, standing, &mut port!(self).for_speed()),
+            Tagged::LinkTest(test) => self.speed.link_tests.on_message(from, test, &mut port!(self).for_speed()),
             Tagged::LogTime(reading) => {
                 shard
                     .groups

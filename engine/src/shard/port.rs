@@ -30,10 +30,9 @@ pub(super) struct ObserverPort<'a> {
     pub(super) peers: &'a Peers,
 }
 
-/// What the check of a shard's fitness may use. It has no clients, and cannot write to the log.
-pub(super) struct FitnessPort<'a> {
+/// What the check of a shard's speed may use. It has neither replicas nor clients, and cannot write to the log.
+pub(super) struct SpeedPort<'a> {
     pub(super) settings: &'a ShardSettings,
-    pub(super) groups: &'a mut Groups,
     pub(super) ticks: u64,
     pub(super) now_us: u64,
     pub(super) warnings: &'a mut Warnings,
@@ -115,11 +114,10 @@ impl<'a> ShardPort<'a> {
         ObserverPort { settings, groups, warnings: &mut io.warnings, peers: &io.peers }
     }
 
-    pub(super) fn for_fitness(self) -> FitnessPort<'a> {
-        let Self { settings, groups, ticks, io, .. } = self;
-        FitnessPort {
+    pub(super) fn for_speed(self) -> SpeedPort<'a> {
+        let Self { settings, ticks, io, .. } = self;
+        SpeedPort {
             settings,
-            groups,
             ticks,
             now_us: io.now_us,
             warnings: &mut io.warnings,

@@ -24,7 +24,7 @@ const PAUSE_FACTOR: u64 = 19;
 const PAUSE_US_MAX: u64 = 5_000_000;
 /// After a snapshot has failed, the next pass begins this many times sooner.
 const HASTE_FACTOR: u64 = 60;
-const TOPIC: &str = "damaged files";
+const TOPIC: &str = "damaged_files";
 
 /// The check of one snapshot file.
 #[derive(Debug)]

@@ -78,6 +78,16 @@ pub struct SecuritySettings {
 }
 
 impl ShardSettings {
+    /// The shortest election timeout.
+    pub(super) fn election_us(&self) -> u64 {
+        u64::from(self.consensus.election_ticks_min) * self.consensus.tick_us
+    }
+
+    /// The time after which a disk that finishes nothing is stalled.
+    pub(super) fn stall_us(&self) -> u64 {
+        u64::from(self.live.disk_stall_ticks) * self.consensus.tick_us
+    }
+
     /// The other nodes of the topology.
     pub(super) fn others(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.topology.nodes().iter().map(|node| node.id).filter(|node| *node != self.node)

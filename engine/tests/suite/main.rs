@@ -33,5 +33,6 @@ mod steady_stream;
 mod three_shards;
 mod timeline;
 mod transfer;
+mod verdicts;
 mod watches;
 mod witnesses;

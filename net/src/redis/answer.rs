@@ -10,7 +10,7 @@
 
 use super::collection::Kind;
 use super::reply::{self, Version};
-use crate::wire::{DISK_FULL, OUT_OF_MEMORY, OperationResultRef, OutcomeRef};
+use crate::wire::{Lack, OperationResultRef, OutcomeRef};
 
 /// The error for a command that does not match the type of its key's value.
 pub const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -111,9 +111,11 @@ pub fn error_of(outcome: &OutcomeRef<'_>, slot: u16) -> String {
             let wait_ms = retry_after_us.div_ceil(1_000);
             format!("TRYAGAIN not done: the node has too much to do, or a limit is reached; ask again in {wait_ms} ms")
         }
-        OutcomeRef::Unavailable { message } if message.starts_with(DISK_FULL) => format!("MISCONF {message}"),
-        OutcomeRef::Unavailable { message } if message.starts_with(OUT_OF_MEMORY) => format!("OOM {message}"),
-        OutcomeRef::Unavailable { message } => format!("TRYAGAIN not done: {message}"),
+        OutcomeRef::Unavailable { message } => match Lack::of(message) {
+            Some(Lack::Disk) => format!("MISCONF {message}"),
+            Some(Lack::Memory) => format!("OOM {message}"),
+            None => format!("TRYAGAIN not done: {message}"),
+        },
         OutcomeRef::BadRequest { message } => format!("ERR {message}"),
         OutcomeRef::OutcomeUnknown | OutcomeRef::SessionExpired | OutcomeRef::TooStale | OutcomeRef::Done(_) => {
             String::from(
@@ -126,6 +128,7 @@ pub fn error_of(outcome: &OutcomeRef<'_>, slot: u16) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::DISK_FULL;
 
     fn encoded(answer: Answer, results: &[OperationResultRef<'_>]) -> String {
         let mut out = Vec::new();

@@ -33,6 +33,7 @@ mod backup;
 pub(crate) mod bulletin;
 mod checks;
 pub(crate) mod command;
+mod condition;
 pub(crate) mod health;
 mod heartbeat;
 pub mod items;
@@ -76,7 +77,7 @@ pub use repair::{
     view_repair_question,
 };
 pub use reply::{
-    ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, OUT_OF_MEMORY,
+    ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, Lack, OUT_OF_MEMORY,
     OperationResult, OperationResultRef, Outcome, OutcomeRef, Position, Reply, ReplyRef, append_done, is_out_of_room,
     view_reply,
 };
@@ -102,6 +103,7 @@ pub use self::{
     admin::{admin_timeout_ms, append_admin_request},
     bulletin::Bulletin,
     command::{AdminCommand, FOLLOWS_SHARDS, drain_reply, shard_addresses, wildcard_problem},
+    condition::{CONDITION_SINCE, append_condition},
     health::{HealthReport, STATE_BYTES_MAX, StateSize, StateSizes},
     link_test::{LinkTest, LinkTestStep, PADDING_BYTES_MAX},
     oldest::OldestProtocol,

@@ -136,11 +136,30 @@ pub const DISK_FULL: &str =
 /// The start of the message of `Outcome::Unavailable` when a node has used up its memory budget.
 pub const OUT_OF_MEMORY: &str = "out of memory: ";
 
-/// Whether the message of an `Outcome::Unavailable` says that a disk is full, or that a node is out of memory. The write
-/// then had no effect. Only the start of the message counts; the rest is for people.
+/// What a node has lacked for a write that it has refused. The write had no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Lack {
+    /// Space on a disk.
+    Disk,
+    /// Memory.
+    Memory,
+}
+
+impl Lack {
+    /// Reads the code of an `Outcome::Unavailable`. That is the fixed start of its message, because the reply has no
+    /// other field that the clients of every release would accept. The rest of the message is for people.
+    #[must_use]
+    pub fn of(message: &str) -> Option<Self> {
+        let codes = [(DISK_FULL, Self::Disk), (OUT_OF_MEMORY, Self::Memory)];
+        codes.into_iter().find(|(start, _)| message.starts_with(start)).map(|(_, lack)| lack)
+    }
+}
+
+/// Whether the message of an `Outcome::Unavailable` names a [`Lack`].
 #[must_use]
 pub fn is_out_of_room(message: &str) -> bool {
-    message.starts_with(DISK_FULL) || message.starts_with(OUT_OF_MEMORY)
+    Lack::of(message).is_some()
 }
 
 /// One reply, borrowed: the form that is encoded.
@@ -405,7 +424,7 @@ mod tests {
 
     #[test]
     fn only_the_start_of_the_message_counts() {
-        assert!(is_out_of_room(DISK_FULL));
+        assert_eq!((Lack::of(DISK_FULL), Lack::of(OUT_OF_MEMORY)), (Some(Lack::Disk), Some(Lack::Memory)));
         assert!(is_out_of_room(&format!("{DISK_FULL} (node 2)")));
         assert!(is_out_of_room("out of memory: node 2 uses 390 of 400 MiB"));
         assert!(!is_out_of_room("the node stops"));

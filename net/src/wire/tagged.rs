@@ -5,6 +5,7 @@
 
 use super::archive::WireError;
 use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
+use super::condition::{CONDITION, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
 use super::link_test::{LINK_TEST, LinkTest, view_link_test};
 use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
@@ -21,6 +22,7 @@ use super::witness::{
     view_testimony,
 };
 use super::zone::{ZONE, view_zone};
+use crate::condition::Condition;
 use crate::frame::{self, Frame, FrameKind};
 
 /// The tag of `Tagged::Report`. A tag is the correlation id of a `Report` frame.
@@ -84,6 +86,8 @@ pub enum Tagged {
     Testimony(Testimony),
     /// The conflict because of which the sender keeps its copy, or `None` if it has none.
     Conflict(Option<Conflict>),
+    /// What speaks against the sender.
+    Condition(Condition),
 }
 
 impl Tagged {
@@ -112,6 +116,7 @@ impl Tagged {
             LOG_POSITION => view_log_position(frame.head).map(Self::LogPosition),
             TESTIMONY => view_testimony(frame.head).map(Self::Testimony),
             CONFLICT => view_conflict(frame.head).map(Self::Conflict),
+            CONDITION => view_condition(frame.head).map(Self::Condition),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

@@ -47,7 +47,7 @@ const ENGINE_LAYERS: [&[&str]; 13] = [
     &["metrics", "rounds", "snapshot", "topology"],
     &["background", "capacity", "data_dir"],
     &["backup", "cluster_health"],
-    &["state_machine"],
+    &["state_machine", "verdict"],
     &["address", "exit", "limits", "opening", "payload", "planted", "rules"],
 ];
 /// The directories of the command line, from the top. Each imports only from the layers below it.

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //!   every replica:      set_target
-//!   leader, each tick:  log the epoch -> next_step -> entry -> committed -> next_step -> ...
+//!   leader, each tick:  log the epoch -> next_step -> for other voters: proof.rs -> entry -> committed -> next_step -> ...
 //!                       Ready::membership_due -> the entry that leaves a joint configuration
 //! ```
 //! Invariants:
@@ -14,9 +14,10 @@
 //!   lets a node go as soon as the group has acted on a topology without it.
 
 use ringraft_net::wire::OperationRef;
-use ringraft_raft::{Membership, NodeId, RaftCore, Role};
+use ringraft_raft::{GroupId, Membership, NodeId, RaftCore, Role};
 
 use super::plan::{MembershipStep, Target, next_step, without_absent};
+use super::proof::Proof;
 use crate::capacity;
 use crate::group::apply::AppliedState;
 use crate::group::leadership::successors;
@@ -27,6 +28,7 @@ use crate::ports::peers::Peers;
 
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{FIRST_EPOCH, Topology};
+use crate::verdict::Counts;
 
 /// A leader that must leave the group tries this often to hand over. Then it makes the change itself.
 const HANDOVERS_MAX: u32 = 2;
@@ -52,6 +54,8 @@ enum ChangeStage {
 pub(in crate::group) enum MembershipAction {
     /// Record in the log that the group acts on the topology of this epoch.
     LogEpoch(u64),
+    /// Make an entry, by which the members can show that they flush.
+    Probe,
     /// Warn the operator that this node has no space for the group.
     AwaitSpace(NodeId),
     /// Send the messages of the handover that the core has started.
@@ -68,11 +72,13 @@ pub(crate) struct MembershipDriver {
     handovers: u32,
     /// A new member gets its vote when it lacks at most this many committed bytes.
     catch_up_bytes: u64,
+    /// The latest round of proofs, while the voters are about to change.
+    proof: Option<Proof>,
 }
 
 impl MembershipDriver {
     pub(in crate::group) fn new(catch_up_bytes: u64) -> Self {
-        Self { target: None, stage: ChangeStage::Idle, handovers: 0, catch_up_bytes }
+        Self { target: None, stage: ChangeStage::Idle, handovers: 0, catch_up_bytes, proof: None }
     }
 
     pub(crate) fn set_catch_up_bytes(&mut self, bytes: u64) {
@@ -88,10 +94,14 @@ impl MembershipDriver {
         self.target.as_ref()
     }
 
-    /// The other members that have not caught up, as this leader sees them.
-    pub(crate) fn lagging(&self, core: &RaftCore) -> Vec<NodeId> {
+    /// The other members that lag or take no entries, as this leader sees them.
+    pub(in crate::group) fn lagging(&self, group: GroupId, core: &RaftCore, peers: &Peers) -> Vec<NodeId> {
         let others = core.membership().members().into_iter().filter(|node| *node != core.config().id);
-        others.filter(|node| !core.has_caught_up(*node, self.catch_up_bytes)).collect()
+        others.filter(|node| !self.keeps_up(*node, group, core, peers)).collect()
+    }
+
+    fn keeps_up(&self, node: NodeId, group: GroupId, core: &RaftCore, peers: &Peers) -> bool {
+        core.has_caught_up(node, self.catch_up_bytes) && peers.table.verdict_in(group, node).counts > Counts::No
     }
 
     /// The stage as the status shows it.
@@ -121,6 +131,7 @@ impl MembershipDriver {
     pub(in crate::group) fn on_elected(&mut self) {
         self.stage = ChangeStage::Idle;
         self.handovers = 0;
+        self.proof = None;
     }
 
     /// Decides on the next step toward the target.
@@ -129,6 +140,7 @@ impl MembershipDriver {
         core: &mut RaftCore,
         state: &AppliedState,
         peers: &Peers,
+        now_us: u64,
     ) -> Option<MembershipAction> {
         let (stage, action) = match &self.target {
             None => (ChangeStage::Idle, None),
@@ -145,19 +157,57 @@ impl MembershipDriver {
                     (ChangeStage::NoSpace, Some(MembershipAction::AwaitSpace(node)))
                 }
                 Some(_) => {
-                    // A node that has just died still looks caught up, and must not be kept in place of a sound one.
-                    let needs_link = target.lowers_factor_of(core.membership());
-                    let has_caught_up =
-                        |node| core.has_caught_up(node, self.catch_up_bytes) && (!needs_link || peers.is_reached(node));
-                    let step = next_step(core.membership(), target, core.config().id, has_caught_up);
-                    let around =
-                        (step == MembershipStep::CatchUp).then(|| around_repair(target, core, peers, has_caught_up));
-                    self.start(around.flatten().map_or(step, MembershipStep::Propose), core, peers)
+                    let (step, proof) = self.proven_step(target, state.group, core, peers, now_us);
+                    self.proof = proof;
+                    match step {
+                        MembershipStep::CatchUp if proof.is_some_and(|proof| proof.lacks_probe(core)) => {
+                            (ChangeStage::CatchingUp, Some(MembershipAction::Probe))
+                        }
+                        step => self.start(step, core, peers),
+                    }
                 }
             },
         };
         self.stage = stage;
         action
+    }
+
+    /// The next step, and the round of proofs on which it rests or for which it waits.
+    fn proven_step(
+        &self,
+        target: &Target,
+        group: GroupId,
+        core: &RaftCore,
+        peers: &Peers,
+        now_us: u64,
+    ) -> (MembershipStep, Option<Proof>) {
+        let plan =
+            |counts: &dyn Fn(NodeId) -> bool| match next_step(core.membership(), target, core.config().id, counts) {
+                MembershipStep::CatchUp => {
+                    around_repair(target, core, peers, counts).map_or(MembershipStep::CatchUp, MembershipStep::Propose)
+                }
+                step => step,
+            };
+        if !rules::needs_proof() {
+            return (plan(&|node| core.has_caught_up(node, self.catch_up_bytes)), None);
+        }
+
+        // A step that is ruled out anyway, or that changes only learners, costs no probe.
+        let keeps_up = |node| self.keeps_up(node, group, core, peers);
+        let hoped = plan(&keeps_up);
+        if !hoped.changes_voters() {
+            return (hoped, None);
+        }
+
+        let proof = Proof::renewed(self.proof, core, now_us);
+        let proven = plan(&|node| keeps_up(node) && proof.is_given_by(node, core));
+
+        // The plan takes the leader for sound. And the first answers alone might allow only a worse step, such as one
+        // without a handover.
+        let me = core.config().id;
+        let lacks_own = target.voters().contains(&me) && !proof.is_given_by(me, core);
+        let may_improve = proven != hoped && proof.is_young(core, now_us);
+        (if lacks_own || may_improve { MembershipStep::CatchUp } else { proven }, Some(proof))
     }
 
     fn start(

@@ -5,3 +5,4 @@
 pub(crate) mod driver;
 pub(crate) mod encode;
 pub(crate) mod plan;
+pub(super) mod proof;

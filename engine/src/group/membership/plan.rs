@@ -5,7 +5,7 @@
 //! ```text
 //!   {1,2,3}  target {3,4,5}
 //!      |  the new nodes of the target become learners             {1,2,3} + 4,5
-//!      |  all of them have caught up, a majority of the target answers
+//!      |  all of them have caught up, a majority of the target flushes
 //!      |  a leader outside the target hands over, if it can
 //!      v  joint configuration                                     {3,4,5} and {1,2,3}
 //!      |  committed: the core asks to leave it
@@ -94,7 +94,7 @@ impl Target {
     }
 
     /// Whether these members have more voters than the target, because the replication factor was lowered.
-    pub(super) fn lowers_factor_of(&self, membership: &Membership) -> bool {
+    fn lowers_factor_of(&self, membership: &Membership) -> bool {
         membership.voters().len() > self.voters_max.max(self.voters.len())
     }
 
@@ -116,6 +116,17 @@ pub(crate) enum MembershipStep {
     HandOver { to: Vec<NodeId>, otherwise: Membership },
     /// Propose this configuration.
     Propose(Membership),
+}
+
+impl MembershipStep {
+    /// Whether the group will depend on other voters after this step.
+    pub(super) fn changes_voters(&self) -> bool {
+        match self {
+            Self::HandOver { .. } => true,
+            Self::Propose(membership) => membership.is_joint(),
+            Self::Settled | Self::Joint | Self::CatchUp => false,
+        }
+    }
 }
 
 /// Plans the step of the leader `me` from the committed `membership`. `has_caught_up` says whether another member answers

@@ -34,7 +34,7 @@ type NextOffset = u64;
 /// The answer that tells the leader that this replica cannot take the snapshot now.
 const REFUSED: NextOffset = u64::MAX;
 
-const TOPIC: &str = "receiving snapshots";
+const TOPIC: &str = "receiving_snapshots";
 
 /// Identifies a snapshot and the leader that sends it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

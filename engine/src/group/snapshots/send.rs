@@ -22,7 +22,7 @@ use crate::ports::io::{Budget, SnapshotPort};
 use crate::ports::storage::{FileOwner, Storage};
 use crate::snapshot::{ChunkBytes, chunk_length};
 
-const TOPIC: &str = "sending snapshots";
+const TOPIC: &str = "sending_snapshots";
 
 /// A snapshot on its way to one follower.
 #[derive(Debug)]
@@ -228,7 +228,7 @@ impl SnapshotSender {
             _ => {
                 let why =
                     done.result.as_ref().err().map_or_else(|| String::from("the file is damaged"), ToString::to_string);
-                port.warnings.error(TOPIC, not_sent(catalog, to, &why));
+                warn_not_sent(catalog, to, &why, port);
                 self.fail(to, mark.index, catalog, core, port);
                 return true;
             }
@@ -261,7 +261,7 @@ impl SnapshotSender {
             port.warnings.end(TOPIC);
             core.snapshot_sent(from, answer.last_index);
         } else {
-            port.warnings.error(TOPIC, not_sent(catalog, from, "that node has refused it; see its status"));
+            warn_not_sent(catalog, from, "that node has refused it; see its status", port);
             self.fail(from, answer.last_index, catalog, core, port);
         }
         true
@@ -302,7 +302,7 @@ impl SnapshotSender {
         self.streams.iter_mut().for_each(|stream| stream.silent_ticks += 1);
         for silent in self.streams.extract_if(.., |stream| stream.silent_ticks > catalog.settings.timeout_ticks) {
             port.budget.streams -= 1;
-            port.warnings.error(TOPIC, not_sent(catalog, silent.to, "that node does not answer; see its status"));
+            warn_not_sent(catalog, silent.to, "that node does not answer; see its status", port);
             core.snapshot_failed(silent.to);
         }
     }
@@ -313,8 +313,10 @@ fn window_bytes(core: &RaftCore, catalog: &Catalog) -> u64 {
     rules::chunk_window_bytes(core).saturating_sub(catalog.settings.chunk_bytes.get() as u64)
 }
 
-fn not_sent(catalog: &Catalog, to: NodeId, why: &str) -> String {
-    format!("this node cannot send the snapshot of group {} to node {}: {why}", catalog.group.0, to.0)
+fn warn_not_sent(catalog: &Catalog, to: NodeId, why: &str, port: &mut SnapshotPort<'_>) {
+    let text = format!("this node cannot send the snapshot of group {} to node {}: {why}", catalog.group.0, to.0);
+    port.warnings.error(TOPIC, text);
+    port.warnings.concerns(TOPIC, to);
 }
 
 #[cfg(test)]

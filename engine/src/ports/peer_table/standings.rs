@@ -9,6 +9,7 @@
 //! Invariant: a probation never keeps a node from being elected, nor from taking over from a leader that must step
 //! down.
 
+use ringraft_net::condition::Reason;
 use ringraft_net::wire::Standing;
 use ringraft_raft::NodeId;
 
@@ -158,13 +159,13 @@ impl PeerTable {
             .is_some_and(|peer| peer.probation.lasts(self.own.checked_us))
     }
 
-    pub(crate) fn is_own_on_probation(&self) -> bool {
+    pub(super) fn is_own_on_probation(&self) -> bool {
         self.own.probation.lasts(self.own.checked_us)
     }
 
     /// Whether `node` has discarded its log, and can take no replica before the other nodes have answered it.
     pub(crate) fn lacks_log(&self, node: NodeId) -> bool {
-        self.standing(node).is_some_and(|standing| standing.lacks_log)
+        self.standing(node).is_some() && self.reported(node).has(Reason::LacksLog)
     }
 }
 

@@ -130,7 +130,8 @@ impl Gossip {
         let leaders = shard.groups.iter().filter(|group| group.is_leader());
         let led = leaders.map(|group| {
             let epoch = logged_epoch(&group.state).unwrap_or(0);
-            LedGroup { leader, epoch, view: group.inspect().membership(), behind: group.members.lagging(group.core()) }
+            let peers = &shard.io.peers;
+            LedGroup { leader, epoch, view: group.inspect(peers).membership(), behind: group.lagging(peers) }
         });
         board.publish_groups(shard.settings.shard, led.collect(), shard.groups.pinned());
         board.has_new_leader |= has_new_leader;

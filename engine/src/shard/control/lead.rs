@@ -293,19 +293,22 @@ impl Lead {
     fn plan_step(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_>) {
         let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
         let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
-        let peers = &shard.io.peers;
-        let is_unfit = !shard.io.capacity.health().is_fit || peers.table.is_own_on_probation();
-        let mut unfit: Vec<NodeId> = peers.nodes().filter(|node| !peers.table.may_lead(*node).for_balance).collect();
-        unfit.extend(is_unfit.then_some(shard.settings.node));
+        let table = &shard.io.peers.table;
+        let nodes = shard.io.peers.nodes().chain([shard.settings.node]);
+        let unfit: Vec<NodeId> = nodes.filter(|node| !table.verdict(*node).may_get_leaders).collect();
         let alive = gossip.alive(shard.ticks, shard.settings);
+
+        // A node whose disk hangs still reports, but a move can rely on it no more than on a dead one.
+        let mut working = alive.clone();
+        working.retain(|live| table.verdict(live.node).may_get_groups);
         let balance = if shard.settings.live.spreads_leaders { Balance::Groups } else { Balance::Shards };
         let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
         let placing = placement_rules(gossip, shard);
 
         let moves_max = MOVES_MIN.max(shard.settings.shards.into());
         let bounds = PlanBounds { moves_max, transfers_max: TRANSFERS_MAX };
-        let planned = plan_around(&shard.settings.topology, &reports, &alive, (&rules, balance), &placing, bounds);
-        self.outlook = Some(outlook(&shard.settings.topology, &reports, &alive, &placing));
+        let planned = plan_around(&shard.settings.topology, &reports, &working, (&rules, balance), &placing, bounds);
+        self.outlook = Some(outlook(&shard.settings.topology, &reports, &working, &placing));
 
         for transfer in planned.transfers {
             if transfer.from == shard.settings.node {

@@ -103,7 +103,7 @@ impl Replicas {
             match (belongs, shard.groups.get(group).is_some()) {
                 (true, false) if let Err(error @ ReplicaError::Full(_)) = self.create(group.0, shard) => {
                     let text = format!("this node cannot take group {} yet: {error}", group.0);
-                    shard.io.warnings.state("creating replicas", text);
+                    shard.io.warnings.state("creating_replicas", text);
                 }
                 (false, true)
                     if may_drop && let Some(proof) = rules::proof_of_removal(leaders.view_of_other(group, me), me) =>

@@ -1,7 +1,6 @@
 //! The graceful stop of a shard: it refuses new requests, hands leadership over, and waits for the disk.
 
 use crate::group::Group;
-use crate::group::leadership::LeaderChange;
 use crate::shard::Shard;
 
 impl Shard {
@@ -10,17 +9,9 @@ impl Shard {
         if !std::mem::replace(&mut self.stopping, true) {
             self.groups.for_each(|group| {
                 group.leadership.on_stop();
-                group.change_leader(LeaderChange::HandOver, &mut self.io);
                 group.watches.end_all("this node is stopping; ask another node", &mut self.io.clients);
             });
-        }
-    }
-
-    /// On each tick of a stopping shard: retries handing leadership over, in case the chosen successor has declined or
-    /// died.
-    pub(in crate::shard) fn hand_over_to_stop(&mut self) {
-        if self.stopping && self.groups.iter().any(Group::is_leader) {
-            self.groups.for_each(|group| group.change_leader(LeaderChange::HandOver, &mut self.io));
+            self.follow_condition();
         }
     }
 

@@ -8,6 +8,7 @@
 use ringraft_raft::{Index, Membership, NodeId, Term};
 
 use crate::group::Group;
+use crate::group::leader_moves::Move;
 use crate::ports::io::Io;
 use crate::shard::port::ShardPort;
 
@@ -27,6 +28,15 @@ pub enum GroupChange {
         term: Term,
         /// The leader's node.
         leader: u64,
+    },
+    /// A leader has left, and this replica was that leader or is its successor.
+    Moved {
+        /// The group.
+        group: u32,
+        /// The node that has led.
+        from: u64,
+        /// The code of the cause.
+        why: &'static str,
     },
     /// The replica no longer knows a leader.
     Leaderless {
@@ -73,6 +83,7 @@ pub enum GroupChange {
 #[derive(Clone, Debug)]
 struct ReportedState {
     led: Option<(Term, NodeId)>,
+    moved: Option<Move>,
     members: Membership,
     snapshot_index: Index,
     /// Other members that lag.
@@ -120,8 +131,12 @@ fn observe(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut 
         (replica.core().memberships().at(replica.core().commit_index()), io.storage.snapshot_index(replica.id()));
     let reported = reported.get_or_insert_with(|| {
         let (members, behind) = (members.clone(), Vec::new());
-        ReportedState { led: None, members, snapshot_index, behind, checks: 0 }
+        ReportedState { led: None, moved: None, members, snapshot_index, behind, checks: 0 }
     });
+    if let Some(moved) = replica.leader_moves.latest.filter(|moved| reported.moved != Some(*moved)) {
+        changes.push(GroupChange::Moved { group, from: moved.from.0, why: moved.cause.code() });
+        reported.moved = Some(moved);
+    }
     let led = replica.core().leader().map(|leader| (term, leader));
     if led != reported.led {
         changes.push(match led {
@@ -144,7 +159,7 @@ fn observe(replica: &Group, reported: &mut Option<ReportedState>, changes: &mut 
         (reported.behind, reported.checks) = (Vec::new(), 0);
         return;
     }
-    let behind = replica.members.lagging(replica.core());
+    let behind = replica.lagging(&io.peers);
     reported.checks = if behind == reported.behind { 0 } else { reported.checks + 1 };
     if reported.checks == CHECKS {
         let new = behind.iter().filter(|node| !reported.behind.contains(node));

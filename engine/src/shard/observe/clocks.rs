@@ -24,7 +24,7 @@ impl ClockWatch {
             let side = if clock_off_ms > 0 { "ahead of" } else { "behind" };
             let seconds = clock_off_ms.unsigned_abs() / 1_000;
             let text = format!("the clock of this node is {seconds} s {side} the others, which overrule it: set it");
-            warnings.state("the clock", text);
+            warnings.state("clock", text);
         }
         let offsets = || shard.groups.iter().map(|group| group.state.machine().offsets().absolute_ms);
         let ahead_ms = offsets().max().unwrap_or(0).max(0).unsigned_abs();
@@ -39,9 +39,9 @@ impl ClockWatch {
                  the clocks; nothing else is needed",
                 off_ms / 1_000
             );
-            warnings.raise("the time of the log", text, AHEAD_REPORTED_US);
+            warnings.raise("log_time", text, AHEAD_REPORTED_US);
         } else if off_ms == 0 {
-            warnings.end("the time of the log");
+            warnings.end("log_time");
         }
     }
 }

@@ -54,7 +54,7 @@ impl DiskQueueWatch {
              work keeps the disk or the cores busy, use a faster disk or fewer shards: `ringraft doctor` says how many \
              it holds, and `ringraft node shards` changes their number"
         );
-        warnings.state("the queue for the disk", text);
+        warnings.state("disk_queue", text);
     }
 }
 

@@ -52,7 +52,7 @@ pub fn configuration_of(bytes: &[u8]) -> Result<Option<Membership>, Configuratio
 impl Shard {
     /// Every replica hosted here, by group.
     pub fn group_views(&self) -> impl Iterator<Item = GroupView> + '_ {
-        self.groups.iter().map(|replica| replica.inspect().view())
+        self.groups.iter().map(|replica| replica.inspect(&self.io.peers).view())
     }
 
     /// The term of a group's entry, or of its base; `None`: no such group here, or no such entry.
@@ -93,7 +93,7 @@ impl Shard {
     /// The members of a group, as the local replica knows them.
     #[must_use]
     pub fn membership(&self, group: u32) -> Option<MembershipView> {
-        self.groups.get(GroupId(group)).map(|replica| replica.inspect().membership())
+        self.groups.get(GroupId(group)).map(|replica| replica.inspect(&self.io.peers).membership())
     }
 
     /// The configurations of a group's log, as the replica here holds them.

@@ -24,8 +24,10 @@ impl Shard {
     #[must_use]
     pub fn status(&self) -> ShardReport {
         let topology = &self.settings.topology;
-        let replicas =
-            self.groups.iter().map(|group| group.inspect().status(self.io.storage.snapshot_index(group.id())));
+        let replicas = self
+            .groups
+            .iter()
+            .map(|group| group.inspect(&self.io.peers).status(self.io.storage.snapshot_index(group.id())));
         ShardReport {
             groups: replicas.collect(),
             nodes: self.control.gossip.node_statuses(self.ticks, &self.settings),
@@ -67,12 +69,14 @@ impl Shard {
             losses: self.io.losses.latest(),
             lost_writes: self.witness.conflicts.reports(&self.settings).collect(),
             clients: self.io.clients.open_count() as u64,
+            condition: self.io.peers.table.own_condition,
             disk_stalled: self.stall.is_stalled(),
-            disk_slow: self.fitness.is_disk_slow(),
+            disk_slow: self.speed.is_disk_slow(),
             room: self.room_status(),
             damaged_files: scrub::damaged_files(&self.io.storage).collect(),
             repair: self.repair_status(),
             warnings: self.io.warnings.texts().map(String::from).collect(),
+            warning_topics: self.io.warnings.topics().collect(),
             commit_latency: latency_totals(&self.io.metrics.latencies.commit),
             wal: self.wal_status(),
             release: env!("CARGO_PKG_VERSION").to_owned(),
@@ -100,11 +104,7 @@ impl Shard {
             outlook: self.control.outlook().map(outlook_report),
             recent_crashes: self.io.metrics.crashes.count_at(self.io.now_us),
             slow_flushes_us: self.io.metrics.slow_flushes.recent_us(self.io.now_us),
-            groups: Vec::new(),
-            nodes: Vec::new(),
-            elsewhere: Vec::new(),
-            stopped_by_zones: BTreeMap::new(),
-            error: (),
+            ..ShardReport::default()
         }
     }
 
@@ -144,7 +144,7 @@ impl Shard {
             record_bytes: stats.record_bytes,
             segments: stats.segments as u64,
             pool_free: stats.pool_free as u64,
-            full: stats.disk_full || self.io.capacity.health().free_space_bytes <= 0,
+            full: self.is_full(),
             pool_empty: stats.pool_empty,
         }
     }
@@ -159,9 +159,7 @@ impl Shard {
     /// The peers that have stopped reporting, or whose round trip exceeds the election timeout. No election succeeds
     /// over such a slow link, so it counts as silent too.
     pub(super) fn silent_peers(&self) -> Vec<u64> {
-        let consensus = &self.settings.consensus;
-        let timeout_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
-        self.io.peers.table.silent_or_slower(timeout_us.max(1)).map(|node| node.0).collect()
+        self.io.peers.table.silent_or_distant().map(|node| node.0).collect()
     }
 }
 

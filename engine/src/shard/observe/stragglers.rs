@@ -4,11 +4,12 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::condition::Reason;
 use ringraft_raft::{GroupId, Index, NodeId};
 
 use crate::shard::port::ObserverPort;
 
-const TOPIC: &str = "members that lag";
+const TOPIC: &str = "member_lags";
 /// A member is reported after this many seconds.
 const REPORTED_S: u64 = 10;
 /// A lagging member needs an operator if its lag has not shrunk for this many seconds, not counting snapshot transfers.
@@ -51,7 +52,8 @@ impl Stragglers {
             let commit_index = group.core().commit_index();
             for (node, match_index, ..) in group.core().progress() {
                 let known = before.get(&(group.id(), node)).copied().filter(|known| match_index < known.commit_index);
-                let answers = shard.peers.table.health(node).is_some() && !shard.peers.table.lacks_log(node);
+                let condition = shard.peers.table.condition(node);
+                let answers = !condition.has(Reason::Silent) && !condition.has(Reason::LacksLog);
                 if match_index >= commit_index || !answers {
                     continue;
                 }
@@ -65,7 +67,7 @@ impl Stragglers {
         }
         let Some((is_stuck, seconds @ REPORTED_S.., GroupId(group), NodeId(node), lag)) = worst else { return };
         let state = format!("node {node} has lagged in group {group} for {seconds} s, and lacks {lag} entries");
-        let is_full = shard.peers.table.health(NodeId(node)).is_some_and(|report| report.free_space_bytes <= 0);
+        let is_full = shard.peers.table.condition(NodeId(node)).has(Reason::Full);
         let outlook = match (is_full, is_stuck) {
             (true, _) => "its disk is full",
             (_, true) => {
@@ -74,6 +76,7 @@ impl Stragglers {
             _ => "it is catching up",
         };
         shard.warnings.state(TOPIC, format!("{state}; {outlook}"));
+        shard.warnings.concerns(TOPIC, NodeId(node));
         if is_stuck {
             shard.warnings.call_operator(TOPIC);
         }

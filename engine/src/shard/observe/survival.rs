@@ -10,12 +10,11 @@ use ringraft_raft::{GroupId, NodeId};
 use crate::cluster_health::spare_voters;
 use crate::shard::Shard;
 use crate::shard::board::KnownGroups;
+use crate::verdict::{Counts, Verdict};
 
 impl Shard {
     /// The failures that all groups of this shard survive. It is 0 too while one of them has no known leader or no majority.
     pub(super) fn failures_survived(&self, known: &KnownGroups) -> u32 {
-        let silent = self.silent_peers();
-
         let of_group = |group: GroupId| {
             let led = known.get(&group.0)?;
             let members = &led.view.members;
@@ -25,24 +24,20 @@ impl Shard {
                 return None;
             }
 
-            let counts = |voter: NodeId| {
-                !led.behind.contains(&voter) && !silent.contains(&voter.0) && self.is_working(voter, group)
-            };
+            let counts = |voter| !led.behind.contains(&voter) && self.counts_fully(voter, group);
             spare_voters(members.voters(), members.outgoing(), counts)
         };
         self.groups.ids().map(of_group).min().flatten().unwrap_or(0)
     }
 
-    /// Whether the replica on `node` could vote and acknowledge entries, by what this shard knows of that node.
-    fn is_working(&self, node: NodeId, group: GroupId) -> bool {
-        if node == self.settings.node {
-            let is_serving = self.groups.get(group).is_some_and(|replica| replica.state.is_serving());
-            let can_write = !self.stall.is_stalled() && self.io.capacity.health().free_space_bytes > 0;
-            return is_serving && can_write && !self.control.is_stopping;
-        }
-
-        let peers = &self.io.peers;
-        let has_space = peers.table.health(node).is_some_and(|health| health.free_space_bytes > 0);
-        peers.is_connected(node) && has_space && !peers.table.lacks_log(node)
+    fn counts_fully(&self, node: NodeId, group: GroupId) -> bool {
+        let table = &self.io.peers.table;
+        let verdict = if node == self.settings.node {
+            let Some(replica) = self.groups.get(group) else { return false };
+            Verdict::of(table.condition(node) | replica.condition())
+        } else {
+            table.verdict_in(group, node)
+        };
+        verdict.counts == Counts::Fully
     }
 }

@@ -22,6 +22,7 @@ use crate::shard::groups::Groups;
 use crate::shard::port::ShardPort;
 use crate::shard::requests::batch::RequestBatch;
 use crate::shard::settings::ShardSettings;
+use crate::verdict::Verdict;
 
 /// What the shard must do for the front end.
 pub(in crate::shard) enum RedisAction {
@@ -122,7 +123,11 @@ impl<'a> RedisPort<'a> {
 
     /// Where the requests for a group are served.
     pub(super) fn responder(&self, group: GroupId, reads_here: bool) -> Responder {
-        if self.groups.get(group).is_some_and(|replica| replica.is_leader() || reads_here) {
+        let serves = |replica: &Group| {
+            // A client may have learnt of this replica before it fell ill.
+            replica.is_leader() || reads_here && (self.may_serve(replica) || self.reachable_leader(group).is_none())
+        };
+        if self.groups.get(group).is_some_and(serves) {
             return Responder::Here;
         }
         let shard = slots::shard_of_group(group.0, self.settings.shards);
@@ -149,6 +154,15 @@ impl<'a> RedisPort<'a> {
     pub(super) fn shown_master(&self, group: GroupId) -> Option<NodeId> {
         let member = || self.settings.topology.replicas(group).iter().copied().find(|node| self.is_reachable(*node));
         self.reachable_leader(group).or_else(member)
+    }
+
+    fn may_serve(&self, replica: &Group) -> bool {
+        Verdict::of(self.peers.table.own_condition | replica.condition()).may_serve
+    }
+
+    /// Whether clients may be told to read from the replicas on another node.
+    pub(super) fn is_offered(&self, node: NodeId) -> bool {
+        self.groups.ids().all(|group| self.peers.table.verdict_in(group, node).may_serve)
     }
 
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {

@@ -136,11 +136,15 @@ fn sure_replicas(shard: &RedisPort<'_>) -> usize {
 /// The reachable nodes and the groups' leaders.
 fn reachable_topology(shard: &RedisPort<'_>) -> Reachable {
     let mut topology = shard.leaders.client_topology(shard.settings, shard.groups);
-    topology.nodes.retain(|node| shard.is_reachable(NodeId(node.node)));
     let groups = || (0..shard.settings.groups).map(GroupId);
     topology.leaders = groups().map(|group| shard.reachable_leader(group).map(|node| node.0)).collect();
-    let shown = groups().map(|group| shard.shown_master(group).map(|node| node.0));
-    Reachable { shown: shown.collect(), topology }
+    let shown: Vec<Option<u64>> = groups().map(|group| shard.shown_master(group).map(|node| node.0)).collect();
+
+    // Any other node would be listed as a replica.
+    let is_needed = |node: u64| node == shard.settings.node.0 || shown.contains(&Some(node));
+    let is_offered = |node: NodeId| shard.is_reachable(node) && shard.is_offered(node);
+    topology.nodes.retain(|node| is_needed(node.node) || is_offered(NodeId(node.node)));
+    Reachable { topology, shown }
 }
 
 /// `HELLO [version [AUTH user token] [SETNAME name]]`

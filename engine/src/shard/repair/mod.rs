@@ -151,6 +151,10 @@ impl Repair {
         self.lost.is_empty()
     }
 
+    pub(super) fn is_under_way(&self) -> bool {
+        self.stage.is_some()
+    }
+
     /// Whether `group` is lost: the shard does not know which votes and acknowledgements it has given there.
     pub(super) fn lacks(&self, group: GroupId) -> bool {
         self.lost.binary_search(&group).is_ok()
@@ -291,37 +295,37 @@ impl Repair {
                 let unlinked = those(&|node| !peers.is_connected(node));
                 if let Some(nodes) = unlinked.as_ref().filter(|_| shard.settings.topology.next_shards().is_some()) {
                     (
-                        "repair: links",
+                        "repair_links",
                         format!("{nodes}. Every node must answer, so finish the change of the number of shards"),
                     )
                 } else if let Some(nodes) = unlinked {
                     (
-                        "repair: links",
+                        "repair_links",
                         format!(
                             "{nodes}. Every node must answer: start one that is down, or remove it if it is lost. {MANUAL}"
                         ),
                     )
                 } else if let Some(nodes) = those(&|node| inquiry.repairing.contains(&node)) {
-                    ("repair: other damage", format!("{nodes}, whose log is damaged too. {MANUAL}"))
+                    ("repair_other_damage", format!("{nodes}, whose log is damaged too. {MANUAL}"))
                 } else if let Some(GroupId(group)) = uncovered {
-                    ("repair: entries", format!("entries of group {group} that no other node has. {MANUAL}"))
+                    ("repair_entries", format!("entries of group {group} that no other node has. {MANUAL}"))
                 } else {
-                    ("repair: answers", those(&|_| true).unwrap_or_else(|| String::from("the newest list of nodes")))
+                    ("repair_answers", those(&|_| true).unwrap_or_else(|| String::from("the newest list of nodes")))
                 }
             }
             Some(Stage::Filling | Stage::Writing(_)) if shard.io.capacity.health().free_space_bytes <= 0 => {
-                ("repair: space", String::from("space on its disk: free some, or delete keys"))
+                ("repair_space", String::from("space on its disk: free some, or delete keys"))
             }
             Some(Stage::Filling) if !status.groups_left.is_empty() => {
                 let (left, all) = (status.groups_left.len(), shard.groups.iter().count());
-                ("repair: filling", format!("the leaders to fill {left} of its {all} replicas"))
+                ("repair_filling", format!("the leaders to fill {left} of its {all} replicas"))
             }
-            _ => ("repair: writing", String::from("its disk")),
+            _ => ("repair_writing", String::from("its disk")),
         };
         shard.io.warnings.end(std::mem::replace(&mut self.topic, topic));
         let log = if self.is_of_older_copy { "an older copy of its log" } else { "its damaged log" };
         shard.io.warnings.state(topic, format!("shard {at} repairs {log}, and waits for {cause}"));
-        if ["repair: links", "repair: other damage", "repair: entries", "repair: space"].contains(&topic) {
+        if ["repair_links", "repair_other_damage", "repair_entries", "repair_space"].contains(&topic) {
             shard.io.warnings.call_operator(topic);
         }
     }
@@ -349,7 +353,7 @@ fn write(bound: &Bound, shard: &mut ShardPort<'_>) -> bool {
             "no other node has group {}, so all that was written to it after the older copy was made is lost",
             bound.group.0
         );
-        shard.io.warnings.raise("only copy", text, ONLY_COPY_WARNING_US);
+        shard.io.warnings.raise("only_copy", text, ONLY_COPY_WARNING_US);
     }
 
     let state = rules::hard_state_after_repair(bound.term, shard.settings.node);

@@ -73,6 +73,7 @@ use crate::shard::port::ShardPort;
 use crate::shard::rules;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::RESERVED;
+use crate::verdict::Counts;
 
 /// The error message for a request on the cluster's reserved keys.
 pub(in crate::shard) const RESERVED_MESSAGE: &str =
@@ -613,7 +614,7 @@ fn backlog_bytes(replica: &Group) -> u64 {
 fn check_capacity(
     request: &ArchivedRequest,
     requester: Requester,
-    replica: &mut Group,
+    replica: &Group,
     settings: &ShardSettings,
     io: &mut Io,
 ) -> Result<(), NotAdmitted> {
@@ -630,21 +631,12 @@ fn check_capacity(
 
     let unavailable = |reason, message| NotAdmitted { reason, outcome: Outcome::Unavailable { message }, wait: None };
     match shortage {
-        Shortage::Brief => {
-            // If this shard is unfit to lead (`fitness.rs`) and can take no bytes itself, it tries to hand the group over.
-            let health = io.capacity.health();
-            if !health.is_fit && health.credit_bytes == 0 {
-                replica.leadership.on_unfit();
-            }
-            Err(Wait::Load(replica.id(), Lack::Space).into())
-        }
+        Shortage::Brief => Err(Wait::Load(replica.id(), Lack::Space).into()),
         Shortage::Memory(message) => {
             io.counters.out_of_memory += 1;
             Err(unavailable(None, message))
         }
         Shortage::OwnDisk => {
-            // Try to hand the group over: under another leader, a majority may do without this disk.
-            replica.leadership.on_unfit();
             let message = own_disk_message(requester.connection, settings.node, io);
             Err(unavailable(Some(Rejection::DiskFull), message))
         }
@@ -661,10 +653,9 @@ fn check_capacity(
 /// A full voter that every commit needs must not be given more data. It would lose the space for its next snapshot, and
 /// could then not even take deletes.
 fn spare_voters(voters: &[NodeId], settings: &ShardSettings, peers: &Peers) -> usize {
-    let stall_us = u64::from(settings.live.disk_stall_ticks) * settings.consensus.tick_us;
     let is_missing = |node: &&NodeId| match peers.table.health(**node) {
         Some(report) if report.free_space_bytes <= 0 => false, // it counts as full
-        report => !peers.is_reached(**node) || report.is_some_and(|report| report.flush_us >= stall_us),
+        _ => peers.table.verdict(**node).counts == Counts::No,
     };
 
     let missing = voters.iter().filter(|node| **node != settings.node).filter(is_missing).count();

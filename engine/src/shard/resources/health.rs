@@ -14,9 +14,9 @@ use crate::capacity::memory::{MemoryLimits, MemoryMeasurement, MemoryUse};
 use crate::capacity::{self, Capacity, TickLimits};
 use crate::ports::warnings::OUTGROWN;
 use crate::shard::board::NodeBoard;
-use crate::shard::fitness::Fitness;
 use crate::shard::port::{HealthPort, ShardPort};
 use crate::shard::settings::ShardSettings;
+use crate::shard::speed::Speed;
 
 /// The report intervals (seconds) for which writes wait for a shard to free space or memory. After that its disk counts
 /// as full, or its peers stop waiting for its memory.
@@ -136,10 +136,11 @@ impl HealthMonitor {
     }
 
     /// Sets the capacity for the next tick. Sends the health report at once if it has changed much.
-    pub(super) fn set_capacity(&mut self, pressure: &Pressure, fitness: &Fitness, shard: &mut HealthPort<'_>) {
+    pub(super) fn set_capacity(&mut self, pressure: &Pressure, speed: &Speed, shard: &mut HealthPort<'_>) {
         let Pressure { mut limits, has_waited_long } = *pressure;
         let memory = limits.memory;
-        fitness.describe(&mut limits.health);
+        speed.describe(&mut limits.health);
+        limits.health.is_fit = self.report.is_fit;
 
         let credit_with = |until_wait_bytes| match limits.disk.log_must_shrink {
             true => 0,
@@ -159,7 +160,7 @@ impl HealthMonitor {
         limits.credit_bytes = credits.fold(limits.log_bytes.max(0).unsigned_abs(), u64::min);
         *shard.capacity = Capacity::new(limits);
         if has_changed_much(&self.last_sent, &self.report) {
-            self.broadcast_report(fitness, shard);
+            self.broadcast_report(speed, shard);
         }
     }
 
@@ -243,8 +244,9 @@ impl HealthMonitor {
     }
 
     /// Sends this shard's health report to all peers.
-    pub(super) fn broadcast_report(&mut self, fitness: &Fitness, shard: &mut HealthPort<'_>) {
-        fitness.describe(&mut self.report);
+    pub(super) fn broadcast_report(&mut self, speed: &Speed, shard: &mut HealthPort<'_>) {
+        speed.describe(&mut self.report);
+        self.report.is_fit = shard.peers.table.verdict(shard.settings.node).may_lead();
         self.last_sent = self.report;
         for node in shard.peers.nodes().collect::<Vec<_>>() {
             self.send_report(node, shard);
@@ -283,12 +285,12 @@ impl HealthMonitor {
                 _ => "requests, connections and the allocator",
             };
             shard.warnings.state(
-                "waiting for memory",
+                "waiting_for_memory",
                 format!("writes that add bytes wait at this node, until {cause} have freed memory"),
             );
         }
         if limits.health.free_space_bytes <= 0 {
-            shard.warnings.state("disk space", self.why_full(&limits, shard.storage.wal.stats().disk_full));
+            shard.warnings.state("disk_space", self.why_full(&limits, shard.storage.wal.stats().disk_full));
         }
     }
 

@@ -22,8 +22,8 @@ use self::health::{HealthMonitor, Pressure};
 use self::shrinking::Shrinking;
 pub(super) use self::stranded::on_stranded;
 use super::board::NodeBoard;
-use super::fitness::Fitness;
 use super::port::ShardPort;
+use super::speed::Speed;
 use crate::background::Pace;
 use crate::capacity::memory::MemoryLimits;
 
@@ -44,14 +44,8 @@ impl ShardResources {
     }
 
     /// Applies the limits that [`Self::measure`] has computed.
-    pub(super) fn enforce(
-        &mut self,
-        pressure: &Pressure,
-        fitness: &Fitness,
-        board: &NodeBoard,
-        shard: &mut ShardPort<'_>,
-    ) {
-        self.health.set_capacity(pressure, fitness, &mut shard.for_health());
+    pub(super) fn enforce(&mut self, pressure: &Pressure, speed: &Speed, board: &NodeBoard, shard: &mut ShardPort<'_>) {
+        self.health.set_capacity(pressure, speed, &mut shard.for_health());
         self.shrinking.limit_log(&self.health.sizes, shard);
         starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, shard);
     }
@@ -69,9 +63,9 @@ impl ShardResources {
     }
 
     /// Once a second: warns the operator of shortages, and sends the health report and the state sizes to the peers.
-    pub(super) fn report(&mut self, fitness: &Fitness, shard: &mut ShardPort<'_>) {
+    pub(super) fn report(&mut self, speed: &Speed, shard: &mut ShardPort<'_>) {
         self.health.warn(&mut shard.for_health());
-        self.health.broadcast_report(fitness, &mut shard.for_health());
+        self.health.broadcast_report(speed, &mut shard.for_health());
         starved::broadcast_sizes(&mut self.sent_sizes, shard);
     }
 

@@ -189,7 +189,7 @@ impl Shrinking {
             .groups
             .iter()
             .filter(|group| group.is_leader() && !group.snapshots.is_sending())
-            .flat_map(|group| group.members.lagging(group.core()));
+            .flat_map(|group| group.lagging(&shard.io.peers));
         let has_shrunk = gone_bytes > bytes.max(segment_bytes)
             || shard.io.capacity.health().free_space_bytes <= 0
             || lagging.any(|node| {

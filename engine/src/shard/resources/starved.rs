@@ -11,6 +11,7 @@
 //! Invariant: if the present states of all groups fit together, then at least one starved replica can replace its old
 //! state with the present one, or can go on without that. So all starved replicas eventually catch up.
 
+use ringraft_net::condition::Reason;
 use ringraft_net::wire::{HealthReport, StateSize, StateSizes};
 use ringraft_raft::{GroupId, NodeId};
 
@@ -22,6 +23,7 @@ use crate::group::leadership::LeaderChange;
 use crate::group::memory::Overdraft;
 use crate::ports::io::Io;
 use crate::shard::port::ShardPort;
+use crate::verdict::Counts;
 
 /// The report intervals (seconds) for which a starved replica waits before it looks for another way forward.
 const TIMEOUT_REPORTS: u64 = 1;
@@ -36,7 +38,7 @@ const REPEAT_REPORTS: u64 = 10;
 /// budget through new entries.
 const NEW_PARTS: u64 = 32;
 
-const TOPIC: &str = "catching up";
+const TOPIC: &str = "starved";
 
 /// After a tick: counts how long each starved replica has waited, and sets its overdraft or hands its group over.
 /// `is_defragmenting` means that a pass has begun and its result is not known yet. `previous_budget_bytes` is the
@@ -109,7 +111,7 @@ fn try_handover(group: &mut Group, has_waited_long: bool, io: &mut Io) -> Handov
     let able = heard.filter_map(|(node, report)| {
         let is_starved = reports.state_on(node, group.id()).is_some_and(|state| state.is_starved);
         let has_log = core.progress().any(|(member, index, ..)| member == node && index >= core.commit_index());
-        let takes_entries = !is_starved && report.free_space_bytes > 0 && !io.peers.table.lacks_log(node);
+        let takes_entries = reports.verdict_in(group.id(), node).counts >= Counts::ForNow;
         (has_log || takes_entries).then_some((rank(is_starved, report), node))
     });
     let own = rank(true, io.capacity.health());
@@ -118,7 +120,7 @@ fn try_handover(group: &mut Group, has_waited_long: bool, io: &mut Io) -> Handov
         return if hears_majority { Handover::NoSuccessor } else { Handover::NoMajority };
     };
     if group.is_starved() {
-        group.change_leader(LeaderChange::MakeWay(successor), io);
+        group.change_leader(LeaderChange::HandTo(successor, Reason::Starved.into()), io);
     }
     Handover::Possible
 }
@@ -136,7 +138,7 @@ fn warn(group: &Group, others: usize, io: &mut Io) {
         io.warnings.call_operator(TOPIC);
     } else {
         io.warnings.state(
-            TOPIC,
+            "awaits_snapshot",
             format!("this node has no memory for older states of group {id}, and waits for a new snapshot"),
         );
     }

@@ -17,6 +17,7 @@ use ringraft_raft::{GroupId, NodeId};
 use crate::group::leadership::LeaderChange;
 use crate::shard::port::ShardPort;
 use crate::shard::rules;
+use crate::verdict::Cause;
 
 /// Asks the peers for a leader of `group`, unless its replica here reaches one. The caller has found that the replica's
 /// entries are in the way.
@@ -43,14 +44,14 @@ pub(in crate::shard) fn on_stranded(from: NodeId, stranded: &Stranded, shard: &m
     let Some(leader) = leader.filter(|leader| !stranded.reached.contains(&leader.0)) else { return };
     let Some(replica) = shard.groups.get_mut(group) else { return };
     if leader == shard.settings.node {
-        replica.change_leader(LeaderChange::ReachStranded(from), shard.io);
+        replica.change_leader(LeaderChange::HandTo(from, Cause::Stranded), shard.io);
         if replica.core().transfer_target() == Some(from) {
             let text = format!(
                 "this node hands group {} to node {}, which ends any pin. A replica needs a leader to free its log, and \
                  reaches that node but not this one: repair the broken link",
                 group.0, from.0
             );
-            shard.io.warnings.state("a stranded replica", text);
+            shard.io.warnings.state("stranded_replica", text);
         }
     } else if stranded.reached.contains(&shard.settings.node.0) && replica.has_space_to_take_over(shard.io) {
         replica.expect_rescue(from);

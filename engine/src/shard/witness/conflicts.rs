@@ -30,7 +30,7 @@ use crate::ports::promise_record::PromiseRecord;
 use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 
-const TOPIC: &str = "lost writes";
+const TOPIC: &str = "lost_writes";
 
 /// The conflicts and doubts of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use ringraft_net::wire::PROTOCOL_VERSION;
 use ringraft_raft::NodeId;
 
-use super::Client;
+use super::{Client, clients_of_leader, key};
 use crate::cluster::{Cluster, GROUPS};
 
 /// Ticks until the reply comes, and returns it with their number.
@@ -55,4 +55,22 @@ fn a_link_that_comes_and_goes_does_not_hold_the_masters_back() {
         reply += &client.replied();
     }
     assert!(reply.starts_with('*'), "{reply:?}");
+}
+
+#[test]
+fn no_client_is_sent_to_a_replica_whose_disk_hangs() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    let leader = cluster.leader(0);
+    let (hung, sound) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    let mut reader = Client::new(&mut cluster, hung);
+    assert_eq!(reader.ask(&mut cluster, "READONLY"), "+OK\r\n");
+
+    cluster.nodes[hung as usize - 1].flushing = false;
+    assert_eq!(client.ask(&mut cluster, &format!("SET {} v", key(0, 0))), "+OK\r\n");
+    cluster.tick(100);
+
+    let nodes = await_reply(&mut cluster, &mut client, "CLUSTER NODES").0;
+    assert_eq!([hung, sound].map(|node| nodes.contains(&format!("127.0.0.1:{node}"))), [false, true], "{nodes}");
+    let reply = reader.ask(&mut cluster, &format!("GET {}", key(0, 0)));
+    assert!(reply.starts_with("-MOVED") && reply.ends_with(&format!(":{leader}\r\n")), "{reply}");
 }

@@ -276,11 +276,12 @@ impl Core {
     fn out_of_space(&mut self, index: u32, message: String, now_us: u64) {
         let slot = self.slab.get(index);
         let (kind, group) = (slot.kind, slot.group as usize);
-        if slot.maybe_applied || kind != RequestKind::Write || message.starts_with(wire::DISK_FULL) {
+        let lacks_disk = wire::Lack::of(&message) == Some(wire::Lack::Disk);
+        if slot.maybe_applied || kind != RequestKind::Write || lacks_disk {
             self.routing.groups[group].writes_paused_until_us = now_us + self.times.backoff_max_us / 2;
         }
         self.note_problem(message.clone(), now_us);
-        let error = if message.starts_with(wire::DISK_FULL) {
+        let error = if lacks_disk {
             self.disk_full = Some(message);
             ClientError::DiskFull
         } else {

@@ -8,6 +8,7 @@
 //! Invariants: the exit code does not depend on the view. A pipe keeps the lines that it has got in any release, and new
 //! lines come after them. Only the advice on security is left out while a node is down.
 
+mod leader_moves;
 mod notes;
 pub(super) mod roster;
 mod survival;
@@ -50,7 +51,7 @@ On a terminal it shows the nodes, and whatever is wrong. A pipe gets a line for 
 The last line is the verdict, such as `node 3 is down; 4 groups are moving; no further node may fail`. With --json it is in \
 `verdict`, and `failures_survived` has the number of nodes that may still fail.
 
-Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
+Exit code 1: a group has no leader that serves requests, a shard does not reply, a disk is full or stalled, the nodes belong to different clusters, a group has fewer copies than it should, or a replica cannot get back until you act. The lines below the table say what to do.
 
 If a group has no leader but a majority of its voters replies, the command first waits about 2 seconds for one, or for --timeout-ms if that is shorter. Each poll also waits for the nodes that are silent, so the command can take longer than --timeout-ms.
 
@@ -239,6 +240,7 @@ pub(crate) fn is_whole(status: &ClusterReport) -> bool {
         && status.doubled_nodes().is_empty()
         && status.newcomers().is_empty()
         && status.full_nodes().is_empty()
+        && status.nodes_where(|shard| shard.disk_stalled).is_empty()
         && status.nodes_where(|shard| shard.needs_operator).is_empty()
         && status.groups_short_of_voters().is_empty()
         && Resharding::of(status).is_none_or(|change| !change.has_ended)

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::resharding::Resharding;
 
+use super::leader_moves;
 use super::troubles::{Troubles, named};
 use crate::command::admin::tls;
 
@@ -40,6 +41,7 @@ pub(super) fn lines(status: &ClusterReport, troubles: Troubles) -> Vec<String> {
         lines.push(format!("node {node} is drained: `ringraft node drain {node} --undo` lets it lead again"));
     }
     lines.extend(pins(status));
+    lines.extend(leader_moves::lines(status));
     lines.extend(status.caveats());
 
     // Changes that are under way.

@@ -167,15 +167,51 @@ fn only_the_groups_and_shards_in_trouble_are_named() {
 }
 
 #[test]
+fn a_stalled_disk_fails_the_command_and_a_starved_replica_does_not_count() {
+    let mut status = healthy();
+    assert!(is_whole(&status));
+    set(&mut status.shards[60].groups[0], "condition", json!(["starved"]));
+    assert!(verdict_of(&status).ends_with("no further node may fail"), "{}", verdict_of(&status));
+    assert_eq!(troubles(&status), ["group 4: the replica on node 3 has no memory to catch up"]);
+
+    set(&mut status.shards[60], "disk_stalled", json!(true));
+    assert!(!is_whole(&status));
+}
+
+#[test]
+fn a_leader_that_has_moved_for_a_fault_is_named_for_ten_minutes() {
+    let moved = |why: &str| json!({ "from": 3, "term": 1, "why": why, "was_planned": why == "balance" });
+    let mut status = healthy();
+    set_on_all(&mut status, "now_us", &json!(42_000_000));
+
+    // Node 1 leads groups 0, 28 and 56 on its first shard, and node 3 has led them.
+    for (group, why) in ["silent", "silent", "silent"].into_iter().enumerate() {
+        set(&mut status.shards[0].groups[group], "leader_move", moved(why));
+    }
+    set(&mut status.shards[56].groups[1], "leader_move", moved("deaf"));
+    set(&mut status.shards[56].groups[2], "leader_move", moved("balance"));
+    let expected = [
+        "group 28: the leader moved away from node 3 42 s ago (deaf)",
+        "group 0: the leader moved away from node 3 42 s ago (silent)",
+    ];
+    assert_eq!(troubles(&status), expected);
+
+    set_on_all(&mut status, "now_us", &json!(600_000_000));
+    assert!(troubles(&status).is_empty());
+}
+
+#[test]
 fn a_warning_of_all_shards_takes_one_line_whatever_its_figures() {
     let mut status = healthy();
     for shard in shards_of(&mut status, 1) {
         let flush = format!("a flush takes {} ms: check the disk", 90 + shard.shard);
         set(shard, "warnings", json!([flush, "the same words"]));
+        set(shard, "warning_topics", json!([{ "code": "slow_disk" }]));
     }
     for shard in shards_of(&mut status, 2).skip(20) {
-        let lag = format!("node {} has lagged in group {}", if shard.shard == 27 { 1 } else { 3 }, shard.shard);
-        set(shard, "warnings", json!([lag]));
+        let node = if shard.shard == 27 { 1 } else { 3 };
+        set(shard, "warnings", json!([format!("node {node} has lagged in group {}", shard.shard)]));
+        set(shard, "warning_topics", json!([{ "code": "member_lags", "node": node }]));
     }
 
     let expected = [

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_net::status_report::{ReplicaReport, ShardReport};
+use ringraft_net::condition::Reason;
+use ringraft_net::status_report::{ReplicaReport, ShardReport, WarningTopic};
 
 use super::roster::Roster;
 
@@ -86,7 +87,7 @@ fn bounded(mut lines: Vec<String>, what: &str) -> Vec<String> {
 
 // Shards.
 
-/// What several shards of one node say in the same words, apart from the figures.
+/// What several shards of one node say on one topic.
 struct SharedText<'a> {
     /// The text of the first shard.
     text: &'a str,
@@ -95,18 +96,18 @@ struct SharedText<'a> {
 }
 
 impl<'a> SharedText<'a> {
-    /// Sorts texts by their wording. Each comes with its shard.
-    fn gather(texts: impl Iterator<Item = (u16, &'a str)>) -> Vec<Self> {
-        let mut by_wording: BTreeMap<String, Self> = BTreeMap::new();
-        for (shard, text) in texts {
+    /// Sorts texts by their topics. Each comes with its shard. A text without a topic joins only the very same text.
+    fn gather(texts: impl Iterator<Item = (u16, &'a str, Option<&'a WarningTopic>)>) -> Vec<Self> {
+        let mut by_topic: BTreeMap<Result<&WarningTopic, &str>, Self> = BTreeMap::new();
+        for (shard, text, topic) in texts {
             let empty = Self { text, shards: Vec::new(), do_figures_differ: false };
-            let shared = by_wording.entry(wording(text)).or_insert(empty);
+            let shared = by_topic.entry(topic.ok_or(text)).or_insert(empty);
             shared.do_figures_differ |= shared.text != text;
             if !shared.shards.contains(&shard) {
                 shared.shards.push(shard);
             }
         }
-        by_wording.into_values().collect()
+        by_topic.into_values().collect()
     }
 
     /// Names the node, and the shards unless they are all of its `shard_count`.
@@ -119,18 +120,6 @@ impl<'a> SharedText<'a> {
     }
 }
 
-/// A text without its figures. The id of a node stays, because the same words about another node are other news.
-fn wording(text: &str) -> String {
-    let mut wording = String::new();
-    for letter in text.chars() {
-        let before_digits = wording.trim_end_matches(|letter: char| letter.is_ascii_digit());
-        if !letter.is_ascii_digit() || before_digits.ends_with("node ") {
-            wording.push(letter);
-        }
-    }
-    wording
-}
-
 /// A line for each node and error, and one for each silent address that belongs to no node.
 pub(crate) fn silent_nodes(status: &ClusterReport, roster: &Roster) -> Vec<String> {
     let mut errors: BTreeMap<&str, &str> =
@@ -139,7 +128,7 @@ pub(crate) fn silent_nodes(status: &ClusterReport, roster: &Roster) -> Vec<Strin
     let mut lines = Vec::new();
     for member in &roster.nodes {
         let shards = (0..).zip(&member.addresses);
-        let of_node = shards.filter_map(|(shard, address)| Some((shard, errors.remove(address.as_str())?)));
+        let of_node = shards.filter_map(|(shard, address)| Some((shard, errors.remove(address.as_str())?, None)));
         for shared in SharedText::gather(of_node) {
             let source = shared.source(member.node, member.addresses.len());
             let address = &member.addresses[usize::from(shared.shards[0])];
@@ -159,9 +148,10 @@ fn warnings_of_node(shards: &[ShardReport]) -> Vec<String> {
 
     let mut texts = Vec::new();
     for shard in shards {
-        texts.extend(shard.warnings.iter().map(|text| (shard.shard, text.as_str())));
+        let numbered = shard.warnings.iter().enumerate();
+        texts.extend(numbered.map(|(at, text)| (shard.shard, text.as_str(), shard.warning_topics.get(at))));
         if shard.disk_stalled {
-            texts.push((shard.shard, STALLED));
+            texts.push((shard.shard, STALLED, None));
         }
     }
 
@@ -221,6 +211,7 @@ fn troubled_groups(report: &ClusterReport, leaders: &BTreeMap<u32, (u64, u64)>) 
             let trouble = match replicas.get(&(group, node)) {
                 None => "does not answer",
                 Some(replica) if replica.leader.is_none() => "knows no leader",
+                Some(replica) if replica.condition.has(Reason::Starved) => "has no memory to catch up",
                 Some(replica) if !replica.serving => "has not caught up",
                 Some(_) => continue,
             };

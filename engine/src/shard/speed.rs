@@ -1,11 +1,9 @@
-//! Decides whether a shard should lead, by comparing what its clients would get with what other nodes could give.
+//! Finds out whether a shard is slow, by comparing what its clients would get with what other nodes could give.
 //!
 //! A write waits for the leader's flush, and for a round trip to a majority. A shard measures both, whether it leads or
 //! not, so a slow disk, a distant or lossy network and a starved process all show in one number.
 //!
-//! ```text
-//!   fit ── far slower than two peers for three seconds, drained, or a stuck log ──> it hands its groups over, and gets none
-//! ```
+//! It is *slow* once it has been far slower than two peers for three seconds.
 //! A shard that sends much has slow round trips on any link that it fills. So a peer that seems faster must first show
 //! that it could send as much (`link_test.rs`).
 //!
@@ -14,21 +12,18 @@
 //!
 //! A shard's *standing* is the message in which it reports its round trips and troubles to a peer.
 
-use std::collections::BTreeMap;
-
+use ringraft_net::condition::{Condition, Reason};
 use ringraft_net::wire::{HealthReport, Standing};
-use ringraft_raft::{GroupId, Index, NodeId, RaftCore};
+use ringraft_raft::NodeId;
 
 use super::link_test::{LinkTests, peers_needed};
-use super::port::FitnessPort;
+use super::port::SpeedPort;
 use super::rules::{self, WriteCost};
-use crate::group::Group;
+use super::settings::ShardSettings;
 use crate::ports::peers::Peers;
 
 /// A shard counts as slow after it has been slower than its peers for this many consecutive report intervals.
 const SLOW_REPORTS: u32 = 3;
-/// Report intervals for which a shard must have free space again after its disk was full.
-const FULL_REPORTS: u32 = 5;
 /// The round trips that are measured in a report interval.
 const TRIPS_PER_REPORT: u64 = 4;
 /// The round trips of a shard that logs this many bytes in a report interval are ignored. They may be long for the work
@@ -37,7 +32,7 @@ const BUSY_BYTES: u64 = 8 << 20;
 
 /// The speed of a shard's disk and network.
 #[derive(Debug, Default)]
-pub(super) struct Fitness {
+pub(super) struct Speed {
     /// The flush that is being timed, and when it began.
     timed: Option<(u64, u64)>,
     /// The number of flushes that were timed in this interval, and their total time.
@@ -48,20 +43,10 @@ pub(super) struct Fitness {
     cost: WriteCost,
     /// Consecutive report intervals in which this shard was clearly slower than two peers.
     slow_reports: u32,
-    /// The remaining report intervals for which this shard stays unfit after it was full.
-    full_reports: u32,
     pub(super) link_tests: LinkTests,
-    /// For each blocked leader, by group and commit index: the consecutive report intervals in which it was blocked.
-    blocked_reports: BTreeMap<(GroupId, Index), u32>,
-    /// Whether the shard should be given groups to lead.
-    is_fit: bool,
-    /// It has been fit at some time since its start.
-    was_fit: bool,
-    /// An operator has asked the node to lead no group.
-    pub(super) is_drained: bool,
 }
 
-impl Fitness {
+impl Speed {
     /// The batch `sequence` was handed to the disk.
     #[inline]
     pub(super) fn on_submitted(&mut self, sequence: u64, now_us: u64) {
@@ -76,17 +61,10 @@ impl Fitness {
         Some(now_us - began_us)
     }
 
-    /// Marks the shard as unfit, because its disk is full or writes have waited long for memory. It stays unfit for a
-    /// while. Otherwise nodes that are all nearly full would keep passing the groups around.
-    pub(super) fn on_full(&mut self) {
-        self.full_reports = FULL_REPORTS;
-        self.is_fit = false;
-    }
-
-    /// Fills in the speed and the fitness.
+    /// Fills in the speed of the disk.
     pub(super) fn describe(&self, report: &mut HealthReport) {
-        (report.flush_us, report.flushed_bytes) = (self.cost.flush_us, self.cost.flushed_bytes);
-        report.is_fit = self.is_fit;
+        report.flush_us = self.cost.flush_us;
+        report.flushed_bytes = self.cost.flushed_bytes;
     }
 
     /// The cost of a write in the last report interval.
@@ -94,8 +72,11 @@ impl Fitness {
         self.cost
     }
 
-    pub(super) fn is_fit(&self) -> bool {
-        self.is_fit
+    /// What the speed adds to the shard's condition.
+    pub(super) fn condition(&self, settings: &ShardSettings) -> Condition {
+        // An orderly handover first commits all entries, which takes several round trips.
+        let is_distant = self.is_slow() && self.cost.quorum_us >= settings.election_us();
+        Condition::of([(Reason::Slow, self.is_slow()), (Reason::Distant, is_distant)])
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -107,19 +88,19 @@ impl Fitness {
         self.is_slow() && self.cost.flush_us > self.cost.quorum_us
     }
 
-    fn standing(&self, has_log: bool, shard: &FitnessPort<'_>) -> Standing {
+    fn standing(&self, shard: &SpeedPort<'_>) -> Standing {
         Standing {
             asked_us: shard.now_us,
             quorum_us: self.cost.quorum_us,
             is_answer: false,
             is_slow: self.is_slow(),
             has_lost_group: shard.peers.table.has_lost_group(shard.now_us),
-            lacks_log: !has_log,
+            lacks_log: shard.peers.table.own_condition.has(Reason::LacksLog),
         }
     }
 
     /// On each tick: now and then asks all peers for their standing, and notes those that are absent.
-    pub(super) fn ask_peers(&mut self, has_log: bool, shard: &mut FitnessPort<'_>) {
+    pub(super) fn ask_peers(&mut self, shard: &mut SpeedPort<'_>) {
         let consensus = &shard.settings.consensus;
         // Ask in the same ticks as the heartbeats, so that an idle shard causes no extra wake-ups on its peers.
         let heartbeat_ticks = u64::from(consensus.heartbeat_ticks);
@@ -127,7 +108,7 @@ impl Fitness {
         if !shard.ticks.is_multiple_of(period) {
             return;
         }
-        let (own, peers) = (self.standing(has_log, shard), &mut *shard.peers);
+        let (own, peers) = (self.standing(shard), &mut *shard.peers);
         let linked: Vec<NodeId> = peers.nodes().filter(|node| peers.is_connected(*node)).collect();
         let silence_us = (period + u64::from(consensus.election_ticks_min)) * consensus.tick_us;
         peers.table.note_troubles(&own, |node| linked.contains(&node), silence_us, own.asked_us);
@@ -135,16 +116,16 @@ impl Fitness {
     }
 
     /// Takes a peer's standing, and answers it if it is a question.
-    pub(super) fn on_standing(&self, from: NodeId, reported: Standing, has_log: bool, shard: &mut FitnessPort<'_>) {
+    pub(super) fn on_standing(&self, from: NodeId, reported: Standing, shard: &mut SpeedPort<'_>) {
         shard.peers.table.record_standing(from, reported, shard.now_us);
         if !reported.is_answer {
-            let answer = Standing { asked_us: reported.asked_us, is_answer: true, ..self.standing(has_log, shard) };
+            let answer = Standing { asked_us: reported.asked_us, is_answer: true, ..self.standing(shard) };
             shard.peers.send_frame(from, |out| answer.append_frame(out));
         }
     }
 
     /// Ends an interval, and returns its figures.
-    fn measure(&mut self, shard: &FitnessPort<'_>) -> WriteCost {
+    fn measure(&mut self, shard: &SpeedPort<'_>) -> WriteCost {
         let (peers, now_us) = (&*shard.peers, shard.now_us);
         let (count, total_us) = std::mem::take(&mut self.flushes);
         let flush_us =
@@ -166,7 +147,7 @@ impl Fitness {
 
     /// Returns whether two peers are clearly faster, also under this shard's load. Those that seem so are asked to show
     /// it, for a later call.
-    fn compare_with_peers(&self, shard: &mut FitnessPort<'_>) -> bool {
+    fn compare_with_peers(&self, shard: &mut SpeedPort<'_>) -> bool {
         let own = self.cost;
         let mut seeming = Vec::new();
         let mut proven_count = 0;
@@ -190,78 +171,27 @@ impl Fitness {
         proven_count >= 2
     }
 
-    /// Once a second: finds out whether this shard should lead, and hands its groups over if not.
-    pub(super) fn update(&mut self, stalled: bool, is_log_stuck: bool, shard: &mut FitnessPort<'_>) {
+    /// Once a second: finds out whether this shard is slow.
+    pub(super) fn update(&mut self, shard: &mut SpeedPort<'_>) {
         self.link_tests.end_interval(shard.ticks, shard.settings);
         self.cost = self.measure(shard);
         let is_slower = self.compare_with_peers(shard);
         self.slow_reports = if is_slower { self.slow_reports.saturating_add(1) } else { 0 };
-        self.full_reports = self.full_reports.saturating_sub(1);
-        let must_step_down = self.judge(stalled, is_log_stuck, shard);
         self.warn(shard);
-
-        // An orderly handover first commits all entries, which takes several round trips.
-        let consensus = &shard.settings.consensus;
-        let election_us = u64::from(consensus.election_ticks_min) * consensus.tick_us;
-        let is_far_too_slow = self.is_slow() && self.cost.quorum_us >= election_us;
-
-        if must_step_down && shard.groups.iter().any(Group::is_leader) {
-            shard.groups.for_each(|group| match (group.is_leader(), is_far_too_slow) {
-                (true, true) => group.leadership.on_far_too_slow(),
-                (true, false) => group.leadership.on_unfit(),
-                (false, _) => {}
-            });
-        }
     }
 
-    /// On each tick: returns whether the shard has just become fit for the first time. The peers should hear that at
-    /// once, because in a rolling restart the next node stops as soon as this one has caught up.
-    pub(super) fn becomes_fit(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_>) -> bool {
-        // A shard learns only after its first tick whether the node is drained.
-        if self.was_fit || shard.ticks < 2 {
-            return false;
-        }
-        self.judge(stalled, is_log_stuck, shard);
-        self.is_fit
-    }
-
-    /// Decides whether the shard is fit. Returns whether it must also give up the groups that it leads.
-    fn judge(&mut self, stalled: bool, is_log_stuck: bool, shard: &FitnessPort<'_>) -> bool {
-        // A replica that is still applying its backlog makes the shard unfit. Except just after the start, a replica
-        // without a leader does not count.
-        let is_young = shard.ticks <= u64::from(SLOW_REPORTS * shard.settings.report_ticks);
-        let applies =
-            shard.groups.iter().any(|group| !group.state.is_serving() && (is_young || group.core().leader().is_some()));
-
-        let must_step_down = self.is_slow() || self.is_drained || is_log_stuck;
-        self.is_fit = !must_step_down && self.full_reports == 0 && !applies && !stalled;
-        self.was_fit |= self.is_fit;
-        must_step_down
-    }
-
-    /// Once a second: returns the groups whose leader here has been [blocked](is_blocked) at one commit index for seconds.
-    pub(super) fn blocked_groups(&mut self, shard: &FitnessPort<'_>) -> Vec<GroupId> {
-        let before = std::mem::take(&mut self.blocked_reports);
-        for group in shard.groups.iter().filter(|group| group.is_leader() && is_blocked(group.core(), shard)) {
-            let position = (group.id(), group.core().commit_index());
-            self.blocked_reports.insert(position, before.get(&position).unwrap_or(&0) + 1);
-        }
-        let late = self.blocked_reports.extract_if(.., |_, reports| *reports >= SLOW_REPORTS);
-        late.map(|((group, _), _)| group).collect()
-    }
-
-    fn warn(&self, shard: &mut FitnessPort<'_>) {
+    fn warn(&self, shard: &mut SpeedPort<'_>) {
         const RESULT: &str = "far longer than on the other nodes, so this node leads no group that they can lead";
         let [flush_ms, quorum_ms] = [self.cost.flush_us, self.cost.quorum_us].map(|us| us / 1_000);
         if self.is_disk_slow() {
             let text = format!("a flush takes {flush_ms} ms, {RESULT}: check its disk, and what else uses it");
-            shard.warnings.state("the speed of the disk", text);
+            shard.warnings.state("slow_disk", text);
         } else if self.is_slow() && shard.settings.leader_priority > 0 {
             let text = format!(
                 "a round trip to a majority takes {quorum_ms} ms, {RESULT}: check its network and its CPU, or set \
                  leader_priority = 0 if it is meant to be far away"
             );
-            shard.warnings.state("the speed of the network", text);
+            shard.warnings.state("slow_network", text);
         }
     }
 }
@@ -288,25 +218,4 @@ pub(super) fn followers_us(peers: &Peers) -> Option<u64> {
     let mut times_us: Vec<u64> = peers.nodes().filter_map(time_us).collect();
     times_us.sort_unstable();
     times_us.get(1).copied()
-}
-
-/// Whether a leader is *blocked*: it could commit only with voters that it cannot reach, because other voters are full,
-/// stalled or under repair.
-///
-/// Full voters still answer heartbeats, so Raft keeps the leader, although a successor might reach a majority that has
-/// space. A voter that merely lags does not count as blocking: each new leader would restart its snapshot transfer.
-fn is_blocked(core: &RaftCore, shard: &FitnessPort<'_>) -> bool {
-    let (peers, me, members) = (&*shard.peers, shard.settings.node, core.membership());
-    let stall_us = u64::from(shard.settings.live.disk_stall_ticks) * shard.settings.consensus.tick_us;
-    let is_writing = |report: &HealthReport| report.free_space_bytes > 0 && report.flush_us < stall_us;
-    let can_append = |node| match node == me {
-        true => !shard.storage.wal.waits_for_space(),
-        false => peers.table.health(node).is_none_or(is_writing) && !peers.table.lacks_log(node),
-    };
-    let is_reached = |node| node == me || peers.is_reached(node);
-    let helps = |node| can_append(node) && is_reached(node);
-    core.commit_index() < core.last().index
-        && !members.has_quorum(helps)
-        && members.has_quorum(can_append)
-        && members.voters().iter().any(|node| *node != me && helps(*node))
 }

@@ -27,6 +27,8 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     ("stale-tail", &[Mutant::StaleTailStays]),
     ("stranded-replica", &[Mutant::StrandedForEver]),
     ("interrupted-restore", &[Mutant::RestoreUnmarked]),
+    // The disk must have hung for longer than most random faults last.
+    ("hung-disk-in-changes", &[Mutant::HungDiskCounts, Mutant::VoterWithoutProof]),
     // These need a rare kind of plan, and within it a rare order of events.
     ("short-of-memory", &[Mutant::OnlyLeaderHasBudget]),
     ("shared-volume", &[Mutant::VolumeSplitEvenly]),

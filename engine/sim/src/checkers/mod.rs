@@ -33,7 +33,8 @@
 //! | no zone holds a majority, if the nodes allow that | `zones` | after the faults |
 //! | no move raises a risk from zones; none is for balance while the nodes disagree | `placement` | every new topology |
 //! | groups follow the replication factor; with `even`, the cores of a shard hold equally many | `placement` | after the faults |
-//! | the cluster survives as many failures as `status` says | `survival` | every second, after the faults |
+//! | no change of members stops a group that served | `changes` | every change |
+//! | the cluster survives as many failures as `status`, `wait` and the metric say | `survival` | every second, after the faults |
 //! | a healthy majority serves its clients, also after a stop that `wait` allows | `service` | after the faults |
 //! | under one fault that is no crash, clients see the latency of the healthy majority | `latency` | during that fault |
 //! | stale reads go on without a majority | `stale_reads` | every second |
@@ -63,6 +64,7 @@ pub(crate) mod archive;
 pub(crate) mod backups;
 mod bounds;
 pub(crate) mod catch_up;
+mod changes;
 pub(crate) mod chronicle;
 mod command_model;
 pub(crate) mod commands;
@@ -99,7 +101,7 @@ mod stale_reads;
 pub(crate) mod staleness;
 mod stalled_leader;
 mod state_hash;
-mod survival;
+pub(crate) mod survival;
 #[cfg(test)]
 mod testing;
 pub(crate) mod turns;
@@ -197,6 +199,8 @@ pub(crate) struct Checkers {
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
     pub(crate) moves: placement::Moves,
+    changes: changes::Changes,
+    survival: survival::Survival,
     pub(crate) losses: losses::Losses,
     repairs: repairs::Repairs,
     pub(crate) witnesses: witnesses::Witnesses,
@@ -232,6 +236,8 @@ impl Checkers {
             commit_rule: commit_rule::CommitRule::new(nodes, groups),
             members: membership::MembershipChecker::new(topology),
             moves: placement::Moves::new(topology),
+            changes: changes::Changes::new(plan),
+            survival: survival::Survival::default(),
             losses: losses::Losses::default(),
             repairs: repairs::Repairs::default(),
             witnesses: witnesses::Witnesses::default(),
@@ -278,6 +284,7 @@ impl Checkers {
         for view in machine.group_views() {
             let replica = ReplicaKey { node, group: view.group };
             self.bounds.group(replica, &view)?;
+            self.changes.observe(replica, &view, now_us);
             self.backups.observe(view.group, view.commit_index, now_us);
             self.readiness.observe(replica, &view, |index| machine.term_at(view.group, index))?;
             self.witnesses.check(replica, shard, &view, (nodes, &self.chronicle), now_us)?;
@@ -295,7 +302,15 @@ impl Checkers {
             seen.voting |= view.hard_state != view.durable_hard_state;
             let elected = news && self.replica(replica, shard, &view, nodes, machine)?;
             let found = machine.memberships(view.group).filter(|_| news);
-            seen.changing |= found.is_some_and(|found| self.members.proposes(replica, &view, found));
+            if let Some(found) = found.filter(|found| self.members.proposes(replica, &view, found)) {
+                seen.changing = true;
+
+                // A new leader must go on with the change that it finds in its log.
+                let index = found.last_index();
+                if machine.term_at(view.group, index) == Some(view.hard_state.current_term) {
+                    self.changes.check(replica, &view, found.at(index), nodes, now_us)?;
+                }
+            }
             if elected {
                 leases::check(replica, view.hard_state.current_term, nodes, now_us)?;
                 let members = machine.membership(view.group).into_iter().flat_map(|view| view.members.members());

@@ -1,41 +1,141 @@
-//! The number of further failures that `ringraft status` promises is true.
+//! The number of further failures that `ringraft status`, `wait` and the metric promise is true.
+//!
+//! A replica is *stuck* if it has had entries to flush or to apply for [`STUCK_US`], and has not got any further.
 //!
 //! Properties:
-//! - At any time, every group keeps a majority of its committed voters without any so many of the running nodes.
-//! - In a cluster that has settled, one failure more can stop a group.
+//! - At any time, every group keeps a majority of its committed voters without any so many of the running replicas
+//!   that are not stuck. The metric rests on reports, so it may be as old as [`METRIC_AGE_US`].
+//! - In a cluster that has settled, all three say the same, and one failure more can stop a group.
 
-use ringraft_raft::{Membership, NodeId};
+use std::collections::{BTreeMap, VecDeque};
+
+use ringraft_raft::{Index, Membership, NodeId};
 
 use super::{Checked, Checkers, Violation};
 use crate::node::{SimNode, SimNodeState};
 
 const PROPERTY: &str = "status knows how many nodes may fail";
 
+/// A node has this long to notice that a replica gets no further.
+const STUCK_US: u64 = 8_000_000;
+/// The reports of peers and leaders expire within this time.
+const METRIC_AGE_US: u64 = 10_000_000;
+/// How often the truth is noted. A metric can come from a state that has lasted for much less than a second.
+const TRUTH_US: u64 = 100_000;
+
+/// What the cluster says of itself.
+#[derive(Debug)]
+pub(crate) struct Promises {
+    pub(crate) status: Option<u32>,
+    /// What `wait` has against the stop of some one node. It is empty if any may stop.
+    pub(crate) objections: Vec<String>,
+    /// In a change of shards, `wait` allows a restart although groups pause.
+    pub(crate) is_changing_shards: bool,
+    /// The metric of each running member, by its index.
+    pub(crate) metrics: Vec<(usize, u32)>,
+}
+
+impl Promises {
+    /// Whether all three give the same number, as far as `wait` gives one.
+    pub(crate) fn agree(&self) -> bool {
+        let status = self.status.unwrap_or(0);
+        self.objections.is_empty() == (status > 0) && self.metrics.iter().all(|(_, metric)| *metric == status)
+    }
+}
+
+/// The index at which a replica stands while it has more to do, and since when.
+type Standstill = Option<(Index, u64)>;
+
+/// What the last seconds have shown.
+#[derive(Debug, Default)]
+pub(crate) struct Survival {
+    /// For each running replica, by node and group: its flushes, and its applying.
+    standstills: BTreeMap<(usize, u32), [Standstill; 2]>,
+    /// For each running node: its incarnation, and since when it has been seen to run.
+    running: BTreeMap<usize, (u32, u64)>,
+    /// Recent times, each with the failures that the cluster then survived.
+    truths: VecDeque<(u64, u32)>,
+}
+
+impl Survival {
+    fn observe(&mut self, nodes: &[SimNode], now_us: u64) {
+        let (standstills, running) = (std::mem::take(&mut self.standstills), std::mem::take(&mut self.running));
+        for (node, sim_node) in nodes.iter().enumerate().filter(|(_, node)| node.state == SimNodeState::Running) {
+            let earlier = running.get(&node).filter(|(incarnation, _)| *incarnation == sim_node.incarnation);
+            self.running.insert(node, earlier.copied().unwrap_or((sim_node.incarnation, now_us)));
+
+            for view in
+                sim_node.process.iter().flat_map(|process| process.shards()).flat_map(|shard| shard.group_views())
+            {
+                let [flushes, applying] =
+                    earlier.and(standstills.get(&(node, view.group))).copied().unwrap_or_default();
+                let follow = |before: Standstill, index, goal| {
+                    (index < goal).then(|| before.filter(|(at, _)| *at == index).unwrap_or((index, now_us)))
+                };
+                let flushes = follow(flushes, view.durable_index, view.last.index);
+                let applying = follow(applying, view.last_applied, view.commit_index);
+                self.standstills.insert((node, view.group), [flushes, applying]);
+            }
+        }
+    }
+
+    fn is_stuck(&self, node: usize, group: u32, now_us: u64) -> bool {
+        let mut standstills = self.standstills.get(&(node, group)).into_iter().flatten().flatten();
+        standstills.any(|(_, since_us)| since_us + STUCK_US <= now_us)
+    }
+}
+
 impl Checkers {
-    /// Checks that the cluster survives the failures that its status promises.
-    pub(crate) fn survives(&self, promised: Option<u32>, nodes: &[SimNode]) -> Checked {
-        let (survived, group) = self.failures_survived(nodes);
-        if promised <= survived {
+    /// After each event: notes what the cluster survives, if that is due and its promises are checked.
+    pub(crate) fn follow_survival(&mut self, nodes: &[SimNode], now_us: u64) {
+        if self.survival.truths.back().is_some_and(|(at_us, _)| at_us + TRUTH_US <= now_us) {
+            self.note_survival(nodes, now_us);
+        }
+    }
+
+    fn note_survival(&mut self, nodes: &[SimNode], now_us: u64) -> (Option<u32>, u32) {
+        self.survival.observe(nodes, now_us);
+        let (survived, group) = self.failures_survived(nodes, now_us);
+
+        let truths = &mut self.survival.truths;
+        truths.push_back((now_us, survived.unwrap_or(0)));
+        truths.retain(|(at_us, _)| at_us + METRIC_AGE_US >= now_us);
+        (survived, group)
+    }
+
+    /// Each second: checks that the cluster survives the failures that it promises.
+    pub(crate) fn survives(&mut self, promises: &Promises, nodes: &[SimNode], now_us: u64) -> Checked {
+        let (survived, group) = self.note_survival(nodes, now_us);
+        let Survival { truths, running, .. } = &self.survival;
+        let lately = truths.iter().map(|(_, survived)| *survived).max().unwrap_or(0);
+
+        // A node that was paused has yet to take a new sample.
+        let has_run = |node: &usize| running.get(node).is_some_and(|(_, since_us)| since_us + METRIC_AGE_US <= now_us);
+        let is_true = promises.status <= survived
+            && (!promises.objections.is_empty() || promises.is_changing_shards || survived > Some(0))
+            && promises.metrics.iter().all(|(node, metric)| *metric <= lately || !has_run(node));
+        if is_true {
             return Ok(());
         }
         let members = self.committed_members(group);
-        let seen = format!("it says {promised:?}, but group {group} with {members:?} survives {survived:?}");
+        let seen = format!("it says {promises:?}, but group {group} with {members:?} survives {survived:?}");
         Err(Violation::new(PROPERTY, seen))
     }
 
-    /// Checks that the status of a settled cluster promises no less than is true.
-    pub(crate) fn survives_exactly(&self, promised: Option<u32>, nodes: &[SimNode]) -> Checked {
-        let (survived, _) = self.failures_survived(nodes);
-        if promised == survived {
+    /// Checks that a settled cluster promises no less than is true, in whichever way it is asked.
+    pub(crate) fn survives_exactly(&self, promises: &Promises, nodes: &[SimNode], now_us: u64) -> Checked {
+        let (survived, _) = self.failures_survived(nodes, now_us);
+        if promises.status == survived && promises.agree() {
             return Ok(());
         }
-        Err(Violation::new(PROPERTY, format!("it says {promised:?}, but the settled cluster survives {survived:?}")))
+        Err(Violation::new(PROPERTY, format!("it says {promises:?}, but the settled cluster survives {survived:?}")))
     }
 
     /// The failures that the weakest group survives, and that group. `None` if it has no majority even now.
-    fn failures_survived(&self, nodes: &[SimNode]) -> (Option<u32>, u32) {
+    fn failures_survived(&self, nodes: &[SimNode], now_us: u64) -> (Option<u32>, u32) {
         let runs = |node: &usize| nodes[*node].state == SimNodeState::Running;
-        let running: Vec<NodeId> = (0..nodes.len()).filter(runs).map(|node| NodeId(node as u64 + 1)).collect();
+        let id_of = |node: usize| NodeId(node as u64 + 1);
+        let running: Vec<NodeId> = (0..nodes.len()).filter(runs).map(id_of).collect();
 
         // A replica goes by the last configuration in its log. So a group may have a majority by one that is about to be
         // committed, although no failure is safe yet.
@@ -45,8 +145,13 @@ impl Checkers {
             next.any(|view| fewest_fatal(&view.members, &running) > 0)
         };
         let of_group = |group| {
-            let survived = fewest_fatal(self.committed_members(group), &running).checked_sub(1);
-            (survived.or_else(|| has_next_majority(group).then_some(0)), group)
+            let is_working = |node: &usize| runs(node) && !self.survival.is_stuck(*node, group, now_us);
+            let working: Vec<NodeId> = (0..nodes.len()).filter(is_working).map(id_of).collect();
+
+            // A replica that is stuck may still vote, and so leave its group a leader.
+            let members = self.committed_members(group);
+            let has_majority = || fewest_fatal(members, &running) > 0 || has_next_majority(group);
+            (fewest_fatal(members, &working).checked_sub(1).or_else(|| has_majority().then_some(0)), group)
         };
         (0..self.groups).map(of_group).min().expect("a cluster has a group")
     }

@@ -9,8 +9,9 @@ mod plans;
 use self::plans::{
     busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, leased, one_wrong_clock,
     outgrown_for_long, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads, small_cache,
-    snapshots_under_load, three, watched, with_backups, with_handicap, with_large_values, with_locks, with_many_spares,
-    with_one_ring_node, with_scripts, with_spares, with_tenant, without_snapshots, wrong_clocks,
+    snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap, with_large_values,
+    with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares, with_tenant, without_snapshots,
+    wrong_clocks,
 };
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
@@ -252,6 +253,15 @@ fn faults_inside_changes() -> Vec<(u64, FaultAction)> {
     script
 }
 
+/// A follower's disk hangs for long, and the operator asks for fewer voters meanwhile.
+fn hung_disk_in_changes() -> Vec<(u64, FaultAction)> {
+    vec![
+        at(2, FaultAction::Stall { target: FaultTarget::Follower(0), for_us: 24 * SECOND_US }),
+        at(14, FaultAction::Change(OperatorTask::Remove)),
+        at(18, FaultAction::Change(OperatorTask::Replace)),
+    ]
+}
+
 fn lagging_follower() -> Vec<(u64, FaultAction)> {
     let away =
         FaultAction::Crash { target: FaultTarget::Follower(0), ending: ProcessEnding::Killed, down_us: 6 * SECOND_US };
@@ -420,6 +430,20 @@ pub const SCENARIOS: &[Scenario] = &[
         with_spares,
         faults_inside_changes,
         "nodes join and leave; whoever that depends on is killed or cut off",
+    ),
+    scenario(
+        "hung-disk-in-changes",
+        90,
+        |seed| RunPlan { faults_until_us: 28 * SECOND_US, ..with_spares(seed) },
+        hung_disk_in_changes,
+        "nodes are removed and replaced while the disk of another one hangs",
+    ),
+    scenario(
+        "starved-in-changes",
+        50,
+        starved_with_spares,
+        || vec![at(9, FaultAction::Change(OperatorTask::Remove)), at(11, FaultAction::Change(OperatorTask::Replace))],
+        "nodes are removed and replaced while another one has no memory to catch up",
     ),
     scenario("lagging-follower", 90, small_cache, lagging_follower, "a follower is away and catches up from disks"),
     scenario(

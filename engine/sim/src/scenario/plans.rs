@@ -88,6 +88,13 @@ pub(super) fn with_tenant(seed: u64, nodes: usize, tenancy: Tenancy) -> RunPlan 
     plan
 }
 
+/// The others outgrow a small node, and three more may join.
+pub(super) fn starved_with_spares(seed: u64) -> RunPlan {
+    let mut plan = with_spares(seed);
+    plan.add_tenant(Tenancy::Outgrows(2));
+    plan
+}
+
 pub(super) fn small_cache(seed: u64) -> RunPlan {
     let mut plan = three(seed);
     plan.wal.cache_bytes_max = 0;

@@ -211,6 +211,7 @@ impl World {
     pub(crate) fn run_until(&mut self, until_us: u64) -> Checked {
         while let Some(event) = self.events.next_before(until_us) {
             self.happen(event)?;
+            self.checkers.follow_survival(&self.nodes, self.events.now_us());
         }
         self.events.advance_to(until_us);
         Ok(())

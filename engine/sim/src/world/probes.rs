@@ -96,7 +96,7 @@ impl RunPlan {
     }
 
     /// The longest election timeout, on the slowest clock.
-    pub(super) fn election_us(&self) -> u64 {
+    pub(crate) fn election_us(&self) -> u64 {
         u64::from(self.consensus.election_ticks_max) * self.tick_us * self.slowest_clock_percent() / 100
     }
 }

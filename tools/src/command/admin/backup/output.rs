@@ -7,12 +7,14 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, IsTerminal, Seek, SeekFrom, Write};
+use std::num::NonZero;
 use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use ringraft_engine::snapshot::{BackupGroup, BackupHead, BackupReader};
 use ringraft_tools::output;
+use rustix::fs::{Advice, fadvise};
 
 use super::verification::verify_from;
 
@@ -144,8 +146,9 @@ impl BackupOutput {
             Some(file) => file.write_all(bytes).map_err(of_target(&self.part))?,
             None => output::checked(io::stdout().write_all(bytes)),
         }
+        let offset = self.checked.bytes;
         self.checked.bytes += bytes.len() as u64;
-        self.flush_if_due(bytes.len())
+        self.send_to_disk(offset, bytes.len() as u64)
     }
 
     /// Writes bytes at an `offset` that the checked bytes have not reached yet.
@@ -153,7 +156,7 @@ impl BackupOutput {
         let file = self.file.as_ref().context("standard output takes its bytes only in order")?;
         file.write_all_at(bytes, offset).map_err(of_target(&self.part))?;
         self.ahead_end = self.ahead_end.max(offset + bytes.len() as u64);
-        self.flush_if_due(bytes.len())
+        self.send_to_disk(offset, bytes.len() as u64)
     }
 
     /// Checks some of the bytes that were written ahead. All bytes before `written_end` must be written.
@@ -169,11 +172,16 @@ impl BackupOutput {
         Ok(())
     }
 
-    fn flush_if_due(&mut self, new_bytes: usize) -> Result<()> {
-        self.unflushed_bytes += new_bytes as u64;
-        if let Some(file) = &self.file
-            && self.unflushed_bytes >= SYNC_BYTES
-        {
+    /// Starts the write-back of bytes that were just written, and flushes the file if that is due.
+    fn send_to_disk(&mut self, offset: u64, length: u64) -> Result<()> {
+        let (Some(file), Some(length)) = (&self.file, NonZero::new(length)) else { return Ok(()) };
+
+        // A node on the same disk waits behind all that is written at once. With this advice Linux begins to write the
+        // pages now, and keeps them because they are dirty (`generic_fadvise`). If it refuses, the flush writes them.
+        _ = fadvise(file, offset, Some(length), Advice::DontNeed);
+
+        self.unflushed_bytes += length.get();
+        if self.unflushed_bytes >= SYNC_BYTES {
             self.unflushed_bytes = 0;
             if_supported(file.sync_data()).map_err(of_target(&self.part))?;
         }

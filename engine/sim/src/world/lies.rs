@@ -14,7 +14,7 @@ use crate::nemesis::{Cut, FaultAction, FaultTarget, Trap};
 use crate::node::{SetTrap, SimNodeState};
 use crate::plan::Fault;
 
-/// The downtime of a node killed to suppress its vote: long enough for that term's election to be over.
+/// The least downtime of a node killed to suppress its vote.
 const AWAY_US: u64 = 1_000_000;
 /// How long the other disks stay stalled after a node may have lost entries.
 const STILL_US: u64 = 1_500_000;
@@ -74,8 +74,10 @@ impl World {
     pub(crate) fn follow_losses(&mut self, node: usize, seen: &ShardFindings) {
         if seen.unaware_vote {
             self.note(format_args!("n{} votes and does not know what it lost", node + 1));
-            let set =
-                SetTrap { trap: Trap::BeforeSend, ending: ProcessEnding::Killed, down_us: AWAY_US, tripped: false };
+
+            // The vote may be stored, and the candidate asks for it again as long as its election lasts.
+            let down_us = AWAY_US.max(self.plan.election_us());
+            let set = SetTrap { trap: Trap::BeforeSend, ending: ProcessEnding::Killed, down_us, tripped: false };
             self.nodes[node].trap = Some(set);
         }
         self.statistics.losses_told += u64::from(seen.aware.is_some());

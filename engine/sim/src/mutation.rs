@@ -28,7 +28,9 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     ("stranded-replica", &[Mutant::StrandedForEver]),
     ("interrupted-restore", &[Mutant::RestoreUnmarked]),
     // The disk must have hung for longer than most random faults last.
-    ("hung-disk-in-changes", &[Mutant::HungDiskCounts, Mutant::VoterWithoutProof]),
+    ("hung-disk-in-changes", &[Mutant::HungDiskCounts]),
+    // The node must not have noticed yet that its disk hangs.
+    ("hung-disk-in-quiet-changes", &[Mutant::VoterWithoutProof]),
     // These need a rare kind of plan, and within it a rare order of events.
     ("short-of-memory", &[Mutant::OnlyLeaderHasBudget]),
     ("shared-volume", &[Mutant::VolumeSplitEvenly]),

@@ -8,10 +8,10 @@ mod plans;
 
 use self::plans::{
     busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, leased, one_wrong_clock,
-    outgrown_for_long, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads, small_cache,
-    snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap, with_large_values,
-    with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares, with_tenant, without_snapshots,
-    wrong_clocks,
+    outgrown_for_long, quiet_with_spares, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads,
+    small_cache, snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap,
+    with_large_values, with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares, with_tenant,
+    without_snapshots, wrong_clocks,
 };
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
@@ -262,6 +262,13 @@ fn hung_disk_in_changes() -> Vec<(u64, FaultAction)> {
     ]
 }
 
+fn hung_disk_before_removal() -> Vec<(u64, FaultAction)> {
+    vec![
+        at(14, FaultAction::Stall { target: FaultTarget::Follower(0), for_us: 12 * SECOND_US }),
+        at(14, FaultAction::Change(OperatorTask::Remove)),
+    ]
+}
+
 fn lagging_follower() -> Vec<(u64, FaultAction)> {
     let away =
         FaultAction::Crash { target: FaultTarget::Follower(0), ending: ProcessEnding::Killed, down_us: 6 * SECOND_US };
@@ -437,6 +444,13 @@ pub const SCENARIOS: &[Scenario] = &[
         |seed| RunPlan { faults_until_us: 28 * SECOND_US, ..with_spares(seed) },
         hung_disk_in_changes,
         "nodes are removed and replaced while the disk of another one hangs",
+    ),
+    scenario(
+        "hung-disk-in-quiet-changes",
+        90,
+        |seed| RunPlan { faults_until_us: 28 * SECOND_US, ..quiet_with_spares(seed) },
+        hung_disk_before_removal,
+        "a node of an idle cluster is removed before another one notices that its disk hangs",
     ),
     scenario(
         "starved-in-changes",

@@ -44,6 +44,13 @@ pub(super) fn with_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 1, 5).with_spares(3)
 }
 
+/// The same cluster with hardly any load.
+pub(super) fn quiet_with_spares(seed: u64) -> RunPlan {
+    let mut plan = with_spares(seed);
+    plan.load.pause_us = 5 * SECOND_US;
+    plan
+}
+
 /// Enough spares to replace every founder, and then one node more.
 pub(super) fn with_many_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 2, 4).with_spares(4)

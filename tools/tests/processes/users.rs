@@ -361,8 +361,9 @@ fn a_change_does_not_succeed_while_a_node_that_answers_lacks_it() {
     assert!(code == 5 && said.contains("not yet in effect at node 3"), "{code} {said}");
 
     // Node 3 has never heard of this user, and shows it no status.
-    secured.certificate("guest");
-    let (code, said) = secured.says("guest", "access role reader --read a --timeout-ms=6000");
+    secured.certificate("late");
+    assert_eq!(secured.says("admin", "access user late --role admin --timeout-ms=6000").0, 5);
+    let (code, said) = secured.says("late", "access role reader --read a --timeout-ms=6000");
     let at_node_3 = format!("not yet in effect at {}", secured.cluster.address(3));
     assert!(code == 5 && said.contains(&at_node_3), "{code} {said}");
 }

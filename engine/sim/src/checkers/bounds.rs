@@ -21,10 +21,11 @@ impl ShardBounds {
         let append = plan.wal.record_bytes_max + plan.consensus.append_bytes_max as usize;
         let frame = append.max(plan.snapshots.chunk_bytes.get()) + 4_096;
         Self {
-            // The cluster's own writes of the topology, the time, the users and the rules of commands come on top of
-            // client requests.
+            // The cluster's own writes come on top of client requests, one of each kind: the topology, the time, the
+            // probe before a change of voters, the users, and the rules of commands.
             proposals_max: plan.proposals_max
                 + 2
+                + usize::from(plan.members.is_some())
                 + usize::from(plan.users)
                 + usize::from(plan.commands_per_million > 0 || plan.flushes || plan.scripts),
             peer_bytes_max: plan.peer_queue_bytes_max.max(frame),

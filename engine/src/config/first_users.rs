@@ -9,7 +9,7 @@ use super::values::SettingText;
 /// The value with which a secured cluster begins with permissions off.
 const NONE: &str = "none";
 
-/// The users with which a cluster begins, and the role of each: no users for [`NONE`], and `None` if the setting is empty.
+/// The users with which a cluster begins, and the role of each: no users for `none`, and `None` if the setting is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FirstUsers(Option<BTreeMap<String, String>>);
 

@@ -17,7 +17,7 @@
 //!        members, placement, leaders, backups, Redis, metrics, `status` and `wait` ask the verdict, and nothing else
 //! ```
 //!
-//! Parts only report a [`Reason`]. [`row`] says what follows from each, and a verdict takes the worst of each column.
+//! Parts only report a [`Reason`]. `row` says what follows from each, and a verdict takes the worst of each column.
 //! A new reason needs a name in `net/src/condition.rs` and a row here. `cause.rs` has why and how a leader leaves.
 //!
 //! # Invariants

@@ -6,7 +6,7 @@ use ringraft_net::condition::{Condition, Reason};
 use ringraft_net::wire::{CONDITION_SINCE, append_condition};
 use ringraft_raft::NodeId;
 
-use super::port::port;
+use super::port::{ShardPort, port};
 use super::{Shard, leading};
 use crate::verdict::Verdict;
 
@@ -21,6 +21,18 @@ const YOUNG_REPORTS: u64 = 3;
 pub(super) struct Findings {
     pub(super) is_drained: bool,
     short_until_tick: u64,
+}
+
+/// Takes what a peer says of itself.
+pub(super) fn on_condition(from: NodeId, condition: Condition, shard: &mut ShardPort<'_>) {
+    let table = &mut shard.io.peers.table;
+    let could_lead = table.verdict(from).may_lead();
+    table.record_condition(from, condition);
+
+    // The peer has ranked itself anew. Two nodes that each ranked themselves first would split the vote.
+    if !could_lead && table.verdict(from).may_lead() {
+        leading::order_successors(shard);
+    }
 }
 
 impl Shard {

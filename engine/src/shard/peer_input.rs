@@ -8,7 +8,7 @@ use ringraft_raft::{EntryId, GroupId, Message, NodeId, QuiescedStep};
 use super::port::{ShardPort, port};
 use super::resources::on_stranded;
 use super::witness::{Conflicts, Witness};
-use super::{Shard, links};
+use super::{Shard, condition, links};
 use crate::group::Group;
 use crate::group::reads::ReadIndexId;
 use crate::ports::convert;
@@ -91,7 +91,7 @@ impl Shard {
             Tagged::Conflict(conflict) => self.witness.conflicts.on_notice(from, conflict, shard.settings),
             Tagged::Testimony(_) => return Err(PeerError::Kind(FrameKind::Report)), // it is part of a handshake
             Tagged::RepairAnswer(answer) => self.repair.on_answer(from, answer, shard)?,
-            Tagged::Condition(condition) => shard.io.peers.table.record_condition(from, condition),
+            Tagged::Condition(told) => condition::on_condition(from, told, shard),
             Tagged::Standing(standing) => self.speed.on_standing(from, standing, &mut port!(self).for_speed()),
             Tagged::LinkTest(test) => self.speed.link_tests.on_message(from, test, &mut port!(self).for_speed()),
             Tagged::LogTime(reading) => {

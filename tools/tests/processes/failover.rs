@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::local_cluster::Shape;
 
 use crate::client::Session;
@@ -59,12 +58,8 @@ fn a_killed_leader_is_replaced_without_an_election_timeout() {
     // The timeout is far longer than the test waits.
     shape.node_arguments.extend(["--election-ticks-min=10000", "--election-ticks-max=20000"].map(String::from));
     let mut cluster = TestCluster::start(&shape);
-
-    // Nodes that have just become fit may each rank themselves first for a second, and would then split the vote.
-    let has_settled = |report: ClusterReport| report.shards.iter().all(|shard| !shard.just_started).then_some(());
-    eventually(TIMEOUT, || has_settled(cluster.wait_for_equal_replicas(TIMEOUT))).expect("the nodes go on");
-
     let old = cluster.leader(0);
+    cluster.wait_for_equal_replicas(TIMEOUT);
     cluster.kill(old).expect("the leader is killed");
     assert_ne!(cluster.wait_for_new_leader(old).0, old);
 }

@@ -8,10 +8,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringraft_net::condition::Reason;
 use ringraft_net::status_report::{OutlookReport, ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
 use super::{ClusterReport, named, serving_leader};
+use crate::verdict::condition_of_shard;
 
 /// The kinds of background work that bring a group's data to another node.
 const COPYING_TASKS: [&str; 2] = ["sending_snapshots", "loading_snapshots"];
@@ -92,6 +94,10 @@ impl ClusterReport {
                 "{groups} cannot move, because {who} short of memory or disk space: raise memory_bytes_max, free some \
                  space, or delete keys"
             ));
+        }
+
+        if let Some(node) = self.nodes_where(|shard| condition_of_shard(shard).has(Reason::Stalled)).first() {
+            return Some(format!("{groups} cannot move while the disk of node {node} is stalled"));
         }
 
         // Without a cause of its own, the disagreement is the cause. It has its own sentence.

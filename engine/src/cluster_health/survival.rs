@@ -130,7 +130,12 @@ fn is_led_by_majority(replicas: &Replicas<'_>) -> bool {
     let follows = |voter: u64| {
         replicas.get(&voter).is_some_and(|(shard, replica)| {
             let is_linked = missing_link(leading, voter).is_none();
-            let takes_entries = Verdict::of(condition_of_shard(shard)).counts > Counts::No;
+            let takes_entries = match Verdict::of(condition_of_shard(shard)).counts {
+                Counts::No => false,
+                // It may take a delete, but not the backlog before that.
+                Counts::Barely => replica.last_index >= leader.commit_index,
+                Counts::ForNow | Counts::Fully => true,
+            };
             (replica.term, replica.leader) == (leader.term, Some(leading.node)) && is_linked && takes_entries
         })
     };

@@ -123,6 +123,18 @@ fn a_group_that_serves_with_doubtful_voters_has_a_majority_but_none_to_spare() {
 }
 
 #[test]
+fn a_full_voter_makes_no_majority_once_it_lags() {
+    let mut report = without(cluster(3, &[&[1, 2, 3]]), &[3]);
+    report.shards[1].wal.full = true;
+    assert_eq!(survived(&report), Some(0));
+
+    let leading = &mut report.shards[0].groups[0];
+    leading.last_index += 1;
+    leading.commit_index = leading.last_index;
+    assert_eq!(survived(&report), None);
+}
+
+#[test]
 fn planned_voters_and_learners_do_not_count() {
     let mut report = cluster(5, &[FIVE]);
     for shard in &mut report.shards {

@@ -67,13 +67,15 @@ impl Stragglers {
         }
         let Some((is_stuck, seconds @ REPORTED_S.., GroupId(group), NodeId(node), lag)) = worst else { return };
         let state = format!("node {node} has lagged in group {group} for {seconds} s, and lacks {lag} entries");
-        let is_full = shard.peers.table.condition(NodeId(node)).has(Reason::Full);
-        let outlook = match (is_full, is_stuck) {
-            (true, _) => "its disk is full",
-            (_, true) => {
-                "it does not catch up at this rate of writes: write less, or give it a faster disk or network, or replace it"
-            }
-            _ => "it is catching up",
+        let condition = shard.peers.table.condition(NodeId(node));
+        let outlook = if condition.has(Reason::Stalled) {
+            "its disk is stalled"
+        } else if condition.has(Reason::Full) {
+            "its disk is full"
+        } else if is_stuck {
+            "it does not catch up at this rate of writes: write less, or give it a faster disk or network, or replace it"
+        } else {
+            "it is catching up"
         };
         shard.warnings.state(TOPIC, format!("{state}; {outlook}"));
         shard.warnings.concerns(TOPIC, NodeId(node));

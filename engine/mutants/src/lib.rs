@@ -68,6 +68,7 @@ mutants! {
     BackupWithoutPause, "backup-without-pause", "a backup takes each group at the index at which it happens to find it";
     HungDiskCounts, "hung-disk-counts", "a replica whose disk hangs counts for a majority";
     VoterWithoutProof, "voter-without-proof", "a change of members relies on any voter that answers and lacks few entries";
+    IdleDiskUntried, "idle-disk-untried", "a disk that hangs counts for a majority as long as nobody writes";
     StalledLeaderStays, "stalled-leader-stays", "a leader whose disk hangs goes on leading (etcd #15247)";
     ReplyByIndexAlone, "reply-by-index-alone", "a reply goes to whoever waits at the index, whatever the term";
     RetryAppliedTwice, "retry-applied-twice", "sessions are not looked up: a retry is applied again (thesis 6.3)";

@@ -29,6 +29,7 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     ("interrupted-restore", &[Mutant::RestoreUnmarked]),
     // The disk must have hung for longer than most random faults last.
     ("hung-disk-in-changes", &[Mutant::HungDiskCounts]),
+    ("hung-idle-disk", &[Mutant::IdleDiskUntried]),
     // The node must not have noticed yet that its disk hangs.
     ("hung-disk-in-quiet-changes", &[Mutant::VoterWithoutProof]),
     // These need a rare kind of plan, and within it a rare order of events.

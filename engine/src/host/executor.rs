@@ -175,13 +175,6 @@ impl DeferredClients {
     }
 }
 
-/// What is wrong with the shard's disk. The log gets a line whenever that changes.
-#[derive(Clone, Copy, Default)]
-struct DiskTrouble {
-    is_full: bool,
-    is_stalled: bool,
-}
-
 /// How the disk asks for a turn. The disk is opened before the [`ShardHost`] exists, so this is made first.
 pub(super) struct DiskSignals {
     work: Signal,
@@ -213,7 +206,7 @@ pub(super) struct ShardHost {
     // What a tick looks after.
     repair: HostRepair,
     /// The state of the disk at the last tick.
-    disk_trouble: Cell<DiskTrouble>,
+    is_disk_full: Cell<bool>,
     /// Reads the resident memory of the process. Only the first shard does that.
     resident: Option<ResidentMemory>,
 
@@ -257,7 +250,7 @@ impl ShardHost {
             prompt: SocketSet::new()?,
             deferred: DeferredClients::new()?,
             repair,
-            disk_trouble: Cell::default(),
+            is_disk_full: Cell::default(),
             resident,
             counter,
             failed: RefCell::new(None),
@@ -495,9 +488,8 @@ impl ShardHost {
                 None => info!(topic, "the warning has ended"),
             }
         }
-        let trouble = DiskTrouble { is_full: shard.is_disk_full(), is_stalled: shard.is_disk_stalled() };
-        let before = self.disk_trouble.replace(trouble);
-        log_disk_change(before, trouble);
+        let is_full = shard.is_disk_full();
+        log_disk_change(self.is_disk_full.replace(is_full), is_full);
 
         self.repair.follow(shard)
     }
@@ -540,15 +532,9 @@ impl ShardHost {
     }
 }
 
-/// Logs each trouble of the disk that has begun or ended.
-fn log_disk_change(before: DiskTrouble, now: DiskTrouble) {
-    match (before.is_stalled, now.is_stalled) {
-        (false, true) => warn!("the disk does not finish what the log needs: this node leads no group until it does"),
-        (true, false) => info!("the disk works again"),
-        _ => {}
-    }
-
-    match (before.is_full, now.is_full) {
+/// Logs that the disk has become full, or has space again.
+fn log_disk_change(was_full: bool, is_full: bool) {
+    match (was_full, is_full) {
         (false, true) => warn!(
             "the disk, or the quota, has no space for the log: free some space. Until then this node takes no new \
              writes when the files it has are full, and cannot become a leader"

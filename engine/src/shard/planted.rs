@@ -19,6 +19,10 @@ pub(crate) fn is_overloaded(waiting: usize, waiting_max: usize, adds_to_costly_w
     !is_active(Mutant::QueueUnbounded) && sound::is_overloaded(waiting, waiting_max, adds_to_costly_work)
 }
 
+pub(crate) fn tries_idle_disk() -> bool {
+    sound::tries_idle_disk() && !is_active(Mutant::IdleDiskUntried)
+}
+
 pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> bool {
     !is_active(Mutant::StalledLeaderStays) && sound::disk_is_stalled(ticks_without_progress, stall_ticks)
 }

@@ -16,6 +16,12 @@ pub(crate) fn is_overloaded(waiting: usize, waiting_max: usize, adds_to_costly_w
     waiting >= waiting_max || adds_to_costly_work
 }
 
+/// A disk shows that it hangs only when it has work, so an idle one gets some.
+#[inline]
+pub(crate) fn tries_idle_disk() -> bool {
+    true
+}
+
 /// A disk that makes no progress for too long is stalled, even if it reports no error. Its leaders step down (etcd #15247).
 #[inline]
 pub(crate) fn disk_is_stalled(ticks_without_progress: u64, stall_ticks: u32) -> bool {

@@ -25,8 +25,8 @@
 //! - A further reason never improves a verdict.
 //! - What a peer only sees of a shard never keeps that shard from taking over, except a broken link. A leader behind a
 //!   bad link sees all others as silent, and must still be able to leave.
-//! - No verdict proves that a disk works, because an idle one is not tried. So a change of voters also needs a fresh
-//!   flush (`group/membership/proof.rs`).
+//! - No verdict proves that a disk works, because a shard needs seconds to notice that it hangs. So a change of voters
+//!   also needs a fresh flush (`group/membership/proof.rs`).
 
 mod cause;
 mod status;

@@ -95,8 +95,8 @@ pub(crate) struct ReachNotes {
     pub(crate) ticks: u32,
     /// The newest remark.
     pub(crate) remark: Vec<u8>,
-    /// The disk has not been given that remark yet.
-    pub(crate) is_remark_new: bool,
+    /// The note is to be written even if its numbers are the same: the remark is new, or the owner has asked for that.
+    pub(crate) is_outdated: bool,
 }
 
 impl ReachNotes {
@@ -107,7 +107,7 @@ impl ReachNotes {
     /// Forgets what was given to the disk. The file then counts as out of date, and is written again.
     pub(crate) fn forget_written(&mut self) {
         let remark = std::mem::take(&mut self.remark);
-        *self = Self { is_remark_new: !remark.is_empty(), remark, ..Self::default() };
+        *self = Self { is_outdated: !remark.is_empty(), remark, ..Self::default() };
     }
 }
 

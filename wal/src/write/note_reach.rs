@@ -32,7 +32,7 @@ impl Wal {
             newest.is_some_and(|newest| (noted.sequence + 1..=durable.min(end)).contains(&newest.first_sequence));
         self.reach.ticks = self.reach.ticks.saturating_add(1);
         let is_due = is_urgent || is_new_segment || self.reach.ticks >= NOTE_TICKS;
-        let is_current = noted.committed_sequence >= end && !self.reach.is_remark_new;
+        let is_current = noted.committed_sequence >= end && !self.reach.is_outdated;
         if !is_due || is_current || self.reach.writing.is_some() || self.poison.is_some() {
             return;
         }
@@ -53,15 +53,26 @@ impl Wal {
             sequence: durable.min(end).max(noted.sequence),
             committed_sequence: proven.committed_sequence.max(noted.committed_sequence),
         };
-        if reach != noted || self.reach.is_remark_new {
+        if reach != noted || self.reach.is_outdated {
             let mut note = reach.encode(self.identity);
             append_remark(&mut note, &self.reach.remark);
 
             let ticket = self.tickets.take();
             self.reach.noted = reach;
-            self.reach.is_remark_new = false;
+            self.reach.is_outdated = false;
             self.reach.writing = disk.write_reach(ticket, note).then_some(ticket);
         }
+    }
+
+    /// Has the note written again when it is next due. That tries an idle disk, and takes no space in the log.
+    pub fn repeat_note(&mut self) {
+        self.reach.is_outdated = true;
+    }
+
+    /// Whether a write of the note is in flight.
+    #[must_use]
+    pub fn is_writing_note(&self) -> bool {
+        self.reach.writing.is_some()
     }
 
     /// Whether the note covers the log's newest batch with records, and no write of the note is in flight.
@@ -84,7 +95,7 @@ impl Wal {
         self.reach.remark.clear();
         self.reach.remark.extend(remark);
         assert!(self.reach.remark.len() <= REMARK_BYTES_MAX, "a remark fits into the note");
-        self.reach.is_remark_new = true;
+        self.reach.is_outdated = true;
     }
 }
 
@@ -124,6 +135,19 @@ mod tests {
         disk.files_mut().values_mut().for_each(|file| file.fill(0));
         let Err(RecoveryError::Corruption(damage)) = disk.recover(&config()) else { panic!("it starts") };
         assert_eq!((damage.sequence, damage.durable_sequence), (1, 3));
+    }
+
+    #[test]
+    fn a_note_is_repeated_only_on_request() {
+        let (mut wal, mut disk) = log_of_three();
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        let written = std::mem::take(&mut disk.reach);
+
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        assert!(disk.reach.is_empty());
+        wal.repeat_note();
+        wal.note_reach(true, std::iter::empty(), &mut disk);
+        assert!(!written.is_empty() && disk.reach == written);
     }
 
     #[test]

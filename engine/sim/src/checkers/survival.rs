@@ -1,6 +1,7 @@
 //! The number of further failures that `ringraft status`, `wait` and the metric promise is true.
 //!
-//! A replica is *stuck* if it has had entries to flush or to apply for [`STUCK_US`], and has not got any further.
+//! A replica is *stuck* if it has had entries to flush or to apply for [`STUCK_US`], and has not got any further. So is
+//! one whose disk has hung for that long, even if nobody writes.
 //!
 //! Properties:
 //! - At any time, every group keeps a majority of its committed voters without any so many of the running replicas
@@ -49,8 +50,8 @@ type Standstill = Option<(Index, u64)>;
 /// What the last seconds have shown.
 #[derive(Debug, Default)]
 pub(crate) struct Survival {
-    /// For each running replica, by node and group: its flushes, and its applying.
-    standstills: BTreeMap<(usize, u32), [Standstill; 2]>,
+    /// For each running replica, by node and group: its flushes, its applying, and its disk.
+    standstills: BTreeMap<(usize, u32), [Standstill; 3]>,
     /// For each running node: its incarnation, and since when it has been seen to run.
     running: BTreeMap<usize, (u32, u64)>,
     /// Recent times, each with the failures that the cluster then survived.
@@ -67,14 +68,15 @@ impl Survival {
             for view in
                 sim_node.process.iter().flat_map(|process| process.shards()).flat_map(|shard| shard.group_views())
             {
-                let [flushes, applying] =
+                let [flushes, applying, disk] =
                     earlier.and(standstills.get(&(node, view.group))).copied().unwrap_or_default();
                 let follow = |before: Standstill, index, goal| {
                     (index < goal).then(|| before.filter(|(at, _)| *at == index).unwrap_or((index, now_us)))
                 };
                 let flushes = follow(flushes, view.durable_index, view.last.index);
                 let applying = follow(applying, view.last_applied, view.commit_index);
-                self.standstills.insert((node, view.group), [flushes, applying]);
+                let disk = (sim_node.trouble.stalled_until_us > now_us).then(|| disk.unwrap_or((0, now_us)));
+                self.standstills.insert((node, view.group), [flushes, applying, disk]);
             }
         }
     }
@@ -133,24 +135,30 @@ impl Checkers {
 
     /// The failures that the weakest group survives, and that group. `None` if it has no majority even now.
     fn failures_survived(&self, nodes: &[SimNode], now_us: u64) -> (Option<u32>, u32) {
-        let runs = |node: &usize| nodes[*node].state == SimNodeState::Running;
-        let id_of = |node: usize| NodeId(node as u64 + 1);
-        let running: Vec<NodeId> = (0..nodes.len()).filter(runs).map(id_of).collect();
+        // A shard takes part as soon as it is open, while the others of its node may still read their logs.
+        let runs = |node: usize, group| match nodes[node].state {
+            SimNodeState::Running => true,
+            SimNodeState::Opening => nodes[node].process.as_ref().is_some_and(|its| its.shard_of(group).is_some()),
+            SimNodeState::Down | SimNodeState::Paused => false,
+        };
+        let ids_where = |holds: &dyn Fn(usize) -> bool| -> Vec<NodeId> {
+            (0..nodes.len()).filter(|node| holds(*node)).map(|node| NodeId(node as u64 + 1)).collect()
+        };
 
         // A replica goes by the last configuration in its log. So a group may have a majority by one that is about to be
         // committed, although no failure is safe yet.
-        let has_next_majority = |group| {
+        let has_next_majority = |group, running: &[NodeId]| {
             let shards = nodes.iter().filter_map(|node| node.process.as_ref()?.shard_of(group));
             let mut next = shards.filter_map(|shard| shard.membership(group)).filter(|view| !view.is_committed());
-            next.any(|view| fewest_fatal(&view.members, &running) > 0)
+            next.any(|view| fewest_fatal(&view.members, running) > 0)
         };
         let of_group = |group| {
-            let is_working = |node: &usize| runs(node) && !self.survival.is_stuck(*node, group, now_us);
-            let working: Vec<NodeId> = (0..nodes.len()).filter(is_working).map(id_of).collect();
+            let running = ids_where(&|node| runs(node, group));
+            let working = ids_where(&|node| runs(node, group) && !self.survival.is_stuck(node, group, now_us));
 
             // A replica that is stuck may still vote, and so leave its group a leader.
             let members = self.committed_members(group);
-            let has_majority = || fewest_fatal(members, &running) > 0 || has_next_majority(group);
+            let has_majority = || fewest_fatal(members, &running) > 0 || has_next_majority(group, &running);
             (fewest_fatal(members, &working).checked_sub(1).or_else(|| has_majority().then_some(0)), group)
         };
         (0..self.groups).map(of_group).min().expect("a cluster has a group")

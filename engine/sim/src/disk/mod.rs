@@ -37,6 +37,8 @@ pub(crate) struct SimDisk {
     submitted: Vec<DiskOperation>,
     /// The newest content for `wal.reach`.
     pub(crate) reach: Option<Vec<u8>>,
+    /// The write of that file that has not ended.
+    pub(crate) reach_ticket: Option<Ticket>,
 }
 
 impl SimDisk {
@@ -55,9 +57,10 @@ impl Disk for SimDisk {
         self.submitted.push(operation);
     }
 
-    fn write_reach(&mut self, _: Ticket, note: Vec<u8>) -> bool {
+    fn write_reach(&mut self, ticket: Ticket, note: Vec<u8>) -> bool {
         self.reach = Some(note);
-        false
+        self.reach_ticket = Some(ticket);
+        true
     }
 }
 

@@ -7,9 +7,9 @@
 mod plans;
 
 use self::plans::{
-    busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, leased, one_wrong_clock,
-    outgrown_for_long, quiet_with_spares, shards_on_a_full_volume, short_of_memory, single, skewed, slow_reads,
-    small_cache, snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap,
+    busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, idle_with_spares, leased,
+    one_wrong_clock, outgrown_for_long, quiet_with_spares, shards_on_a_full_volume, short_of_memory, single, skewed,
+    slow_reads, small_cache, snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap,
     with_large_values, with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares, with_tenant,
     without_snapshots, wrong_clocks,
 };
@@ -451,6 +451,13 @@ pub const SCENARIOS: &[Scenario] = &[
         |seed| RunPlan { faults_until_us: 28 * SECOND_US, ..quiet_with_spares(seed) },
         hung_disk_before_removal,
         "a node of an idle cluster is removed before another one notices that its disk hangs",
+    ),
+    scenario(
+        "hung-idle-disk",
+        90,
+        |seed| RunPlan { faults_until_us: 28 * SECOND_US, ..idle_with_spares(seed) },
+        || vec![at(12, FaultAction::Stall { target: FaultTarget::Follower(0), for_us: 14 * SECOND_US })],
+        "the disk of a follower hangs while nobody writes",
     ),
     scenario(
         "starved-in-changes",

@@ -51,6 +51,14 @@ pub(super) fn quiet_with_spares(seed: u64) -> RunPlan {
     plan
 }
 
+/// The same cluster, whose one client is mostly silent for the whole run.
+pub(super) fn idle_with_spares(seed: u64) -> RunPlan {
+    let mut plan = with_spares(seed);
+    plan.load.clients = 1;
+    plan.load.pause_us = 30 * SECOND_US;
+    plan
+}
+
 /// Enough spares to replace every founder, and then one node more.
 pub(super) fn with_many_spares(seed: u64) -> RunPlan {
     RunPlan::calm(seed, 3, 2, 4).with_spares(4)

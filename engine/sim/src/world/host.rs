@@ -7,6 +7,7 @@
 use ringraft_engine::ports::fatal::Fatal;
 use ringraft_engine::ports::io::Now;
 use ringraft_engine::shard::shutdown::End;
+use ringraft_wal::{DiskCompletion, Done};
 
 use super::{Stage, World};
 use crate::checkers::turns::WorkBefore;
@@ -53,11 +54,16 @@ impl World {
         let now = self.clocks(node);
         let sim_node = &mut self.nodes[node];
         let (paused, tick_us) = (sim_node.state == SimNodeState::Paused, sim_node.tick_us);
+        let is_stalled = sim_node.trouble.stalled_until_us > self.events.now_us();
         let Some(host) = sim_node.host(incarnation, shard) else { return Ok(()) };
         if paused {
             host.tick_missed = true; // resuming ticks once
             return Ok(());
         }
+        // A write of `wal.reach` ends with the first tick at which the disk works.
+        let written = host.server.shard_mut().disk::<crate::disk::SimDisk>().reach_ticket.take_if(|_| !is_stalled);
+        host.completions.extend(written.map(|ticket| DiskCompletion { ticket, result: Ok(Done::Written) }));
+
         let before = WorkBefore::of(host.server.shard());
         host.server.tick(now);
         before.check(host.server.shard())?;

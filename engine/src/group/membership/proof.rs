@@ -1,7 +1,7 @@
 //! Makes the members of a group prove that they can flush, before a change of voters relies on them.
 //!
-//! Node 2's disk hangs. In a group without writes it answers every heartbeat and lacks no entry, and it does not notice
-//! the fault itself. If the group now gave up node 3, nothing would commit any more, not even the way back. So the
+//! Node 2's disk hangs. In a group without writes it answers every heartbeat and lacks no entry, and needs seconds to
+//! notice the fault. If the group now gave up node 3, nothing would commit any more, not even the way back. So the
 //! leader first makes a new entry, the *probe*, and counts only the members that have it on their disks.
 //!
 //! Invariant: a member that counts has flushed within the last [`VALID_ELECTIONS`] election timeouts.

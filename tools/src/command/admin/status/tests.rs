@@ -154,13 +154,14 @@ fn only_the_groups_and_shards_in_trouble_are_named() {
     of_third[2].groups[1].serving = false;
     of_third[4].groups[0].last_applied = 7; // normal under load
     set(&mut *of_third[9], "disk_stalled", json!(true));
+    set(&mut *of_third[9], "warnings", json!(["the disk does not finish what the log needs"]));
     set(&mut status.shards[6].groups[0], "outgoing", json!([1, 2, 4]));
 
     let expected = [
         "group 6: the members are being changed",
         "groups 2, 30: the replica on node 3 has not caught up",
         "group 1: the replica on node 3 knows no leader",
-        "node 3, shard 9: the disk does not finish what the log needs: see tools/docs/troubleshoot.md, Writes time out",
+        "node 3, shard 9: the disk does not finish what the log needs",
     ];
     assert_eq!(troubles(&status), expected);
     assert!(shown(&status, View::Nodes)[3].contains(" disk stalled "));

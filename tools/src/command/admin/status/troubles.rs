@@ -143,16 +143,10 @@ pub(crate) fn silent_nodes(status: &ClusterReport, roster: &Roster) -> Vec<Strin
 
 /// A line for each kind of warning. `shards` are those of one node, and not empty.
 fn warnings_of_node(shards: &[ShardReport]) -> Vec<String> {
-    const STALLED: &str =
-        "the disk does not finish what the log needs: see tools/docs/troubleshoot.md, Writes time out";
-
     let mut texts = Vec::new();
     for shard in shards {
         let numbered = shard.warnings.iter().enumerate();
         texts.extend(numbered.map(|(at, text)| (shard.shard, text.as_str(), shard.warning_topics.get(at))));
-        if shard.disk_stalled {
-            texts.push((shard.shard, STALLED, None));
-        }
     }
 
     // The warnings of a shard that needs an operator come first, because the last ones may only be counted.

@@ -96,7 +96,8 @@ impl ClusterReport {
             ));
         }
 
-        if let Some(node) = self.nodes_where(|shard| condition_of_shard(shard).has(Reason::Stalled)).first() {
+        let stalled = self.nodes_where(|shard| condition_of_shard(shard).has(Reason::Stalled));
+        if let Some(node) = stalled.first().filter(|_| self.unreachable.is_empty()) {
             return Some(format!("{groups} cannot move while the disk of node {node} is stalled"));
         }
 

@@ -133,7 +133,7 @@ fn is_led_by_majority(replicas: &Replicas<'_>) -> bool {
             let takes_entries = match Verdict::of(condition_of_shard(shard)).counts {
                 Counts::No => false,
                 // It may take a delete, but not the backlog before that.
-                Counts::Barely => replica.last_index >= leader.commit_index,
+                Counts::Barely => replica.last_index >= leader.last_index,
                 Counts::ForNow | Counts::Fully => true,
             };
             (replica.term, replica.leader) == (leader.term, Some(leading.node)) && is_linked && takes_entries

@@ -128,9 +128,7 @@ fn a_full_voter_makes_no_majority_once_it_lags() {
     report.shards[1].wal.full = true;
     assert_eq!(survived(&report), Some(0));
 
-    let leading = &mut report.shards[0].groups[0];
-    leading.last_index += 1;
-    leading.commit_index = leading.last_index;
+    report.shards[0].groups[0].last_index += 1;
     assert_eq!(survived(&report), None);
 }
 

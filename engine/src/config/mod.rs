@@ -210,7 +210,7 @@ settings! {
         /// Largest number of watches that a node serves, however many groups there are. The node accepts the same
         /// number from HTTP and gRPC clients, but no more than http_connections_max or 256, whichever is more.
         watches_max: u32 = 16_384, 1..=65_536, "watches", "RINGRAFT_WATCHES_MAX", own;
-        /// A leader steps down when its own flushes make no progress for this long.
+        /// A disk that makes no progress for this long is stalled, and its leaders step down. An idle one is tried this often.
         disk_stall_ms: u64 = 2_000, 10..=600_000, "milliseconds", "RINGRAFT_DISK_STALL_MS", own + reload;
         /// Time between two passes in which a shard reads its snapshots and its log back, to find and replace damaged files.
         /// 0: never.

@@ -184,6 +184,7 @@ impl<L> AcceptedLinks<L> {
         let Some(accepted) = of_node.links.iter_mut().find(|accepted| accepted.number == number) else { return false };
         accepted.at_us = now_us;
         if of_node.newest == number || !is_newest_busy || now_us < of_node.newest_us + GRACE_US {
+            accepted.overlap_us = None;
             return false;
         }
         now_us >= *accepted.overlap_us.get_or_insert(now_us) + OVERLAP_US_MAX

@@ -61,7 +61,8 @@ pub(crate) struct Survival {
 impl Survival {
     fn observe(&mut self, nodes: &[SimNode], now_us: u64) {
         let (standstills, running) = (std::mem::take(&mut self.standstills), std::mem::take(&mut self.running));
-        for (node, sim_node) in nodes.iter().enumerate().filter(|(_, node)| node.state == SimNodeState::Running) {
+        let has_shards = |node: &SimNode| matches!(node.state, SimNodeState::Running | SimNodeState::Opening);
+        for (node, sim_node) in nodes.iter().enumerate().filter(|(_, node)| has_shards(node)) {
             let earlier = running.get(&node).filter(|(incarnation, _)| *incarnation == sim_node.incarnation);
             self.running.insert(node, earlier.copied().unwrap_or((sim_node.incarnation, now_us)));
 

@@ -1,8 +1,11 @@
 //! All parts act on one verdict: changes of members, the status and the choice of leaders.
 
+use std::sync::Arc;
+
 use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_engine::shard::board::NodeBoard;
 use ringraft_net::condition::Reason;
-use ringraft_net::wire::{AdminRequest, Outcome, Topology};
+use ringraft_net::wire::{AdminCommand, AdminRequest, Outcome, Topology};
 
 use crate::cluster::{Cluster, GROUPS, group_of, put};
 
@@ -61,6 +64,28 @@ fn a_leader_whose_own_disk_has_just_hung_does_not_rely_on_it() {
 
     let leader = cluster.leader(group);
     assert!(leader != 1 && cluster.status(leader, group).outgoing.is_empty());
+}
+
+#[test]
+fn a_leader_that_is_to_go_hands_over_to_no_voter_that_would_hand_back() {
+    let (mut cluster, group) = (led_by_node_1(3), group_of("k"));
+    for node in [2, 3] {
+        cluster.administrate(node, &AdminCommand::Drain.request());
+        let shard = &mut cluster.nodes[node as usize - 1].shard;
+        shard.exchange(&mut NodeBoard::new(Arc::clone(shard.topology())));
+    }
+    cluster.tick(5);
+
+    let term = cluster.status(1, group).term;
+    cluster.retarget(group, &[2, 3], &[]);
+    for _ in 0..100 {
+        let replica = cluster.status(2, group);
+        if replica.voters == [2, 3] {
+            return assert_eq!(replica.term, term, "node 1 makes the change itself");
+        }
+        cluster.tick(1);
+    }
+    panic!("the change does not begin");
 }
 
 #[test]

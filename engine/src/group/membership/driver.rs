@@ -234,7 +234,10 @@ impl MembershipDriver {
         if self.handovers >= HANDOVERS_MAX {
             return false;
         }
-        let candidates = successors(core, peers).into_iter().filter(|node| staying.contains(node));
+
+        // A voter that must give up its groups would hand this one back before it has made the change.
+        let would_keep = |node: &NodeId| staying.contains(node) && peers.table.verdict(*node).gives_up.is_none();
+        let candidates = successors(core, peers).into_iter().filter(would_keep);
         let Some(to) = candidates.cycle().nth(self.handovers as usize) else { return false };
         self.handovers += 1;
         core.transfer_leadership(to).is_ok()

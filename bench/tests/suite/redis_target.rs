@@ -172,9 +172,11 @@ fn a_broken_connection_fails_its_operations_and_is_made_anew() {
 
 #[test]
 fn nobody_there_is_a_clear_error() {
+    // Nobody listens at a client's own port. A closed listener could live on in a child that another test is starting.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap().to_string();
-    drop(listener);
+    let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let address = client.local_addr().unwrap().to_string();
+
     let error = RedisTarget::connect(&address, 1, MonotonicClock::start()).err().unwrap().to_string();
     assert!(error.contains(&address) && error.contains("refused"), "{error}");
     let error = RedisTarget::connect("no port", 1, MonotonicClock::start()).err().unwrap().to_string();

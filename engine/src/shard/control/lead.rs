@@ -298,9 +298,13 @@ impl Lead {
         let unfit: Vec<NodeId> = nodes.filter(|node| !table.verdict(*node).may_get_leaders).collect();
         let alive = gossip.alive(shard.ticks, shard.settings);
 
-        // A node whose disk hangs still reports, but a move can rely on it no more than on a dead one.
+        // A node whose disk hangs still reports, but a move can rely on it no more than on a dead one. A change of
+        // shards moves nothing, and needs only those reports to end.
         let mut working = alive.clone();
-        working.retain(|live| table.verdict(live.node).may_get_groups);
+        if shard.settings.topology.next_shards().is_none() {
+            working.retain(|live| table.verdict(live.node).may_get_groups);
+        }
+
         let balance = if shard.settings.live.spreads_leaders { Balance::Groups } else { Balance::Shards };
         let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
         let placing = placement_rules(gossip, shard);

@@ -134,7 +134,13 @@ impl Node {
 impl TestCluster {
     pub(crate) fn new(count: u64) -> Self {
         let nodes = (1..=count).map(|node| (NodeId(node), addresses(node)));
-        let topology = Arc::new(Topology::initial(nodes, GROUPS, SHARDS, 3).expect("a topology"));
+        Self::of(Topology::initial(nodes, GROUPS, SHARDS, 3).expect("a topology"))
+    }
+
+    /// A new cluster with this first topology, whose nodes are numbered from 1.
+    pub(crate) fn of(topology: Topology) -> Self {
+        let count = topology.nodes().len() as u64;
+        let topology = Arc::new(topology);
         let node = |id| Node::new(id, topology.memberships(), Arc::clone(&topology));
         let mut cluster = Self {
             nodes: (1..=count).map(node).collect(),

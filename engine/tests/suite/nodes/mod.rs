@@ -524,3 +524,27 @@ fn a_snapshot_is_taken_when_asked_for() {
     let reply = cluster.administrate(from, 0, &AdminRequest::Transfer { group: 2, to });
     assert!(matches!(reply, AdminReply::Transferred { group: 2, leader, .. } if leader == to), "{reply:?}");
 }
+
+#[test]
+fn a_change_of_shards_ends_although_a_disk_is_stalled() {
+    // The way to one shard and back leaves a change to the number that the nodes have.
+    let nodes = (1..=5).map(|node| (NodeId(node), addresses(node)));
+    let first = Topology::initial(nodes, GROUPS, SHARDS, 3).expect("a topology");
+    let changing = first.with_shards(1).and_then(|one| one.with_shards(SHARDS)).expect("the ports are free");
+    let mut cluster = TestCluster::of(changing);
+
+    // The change waits for node 5, while the disk of node 3 stalls.
+    cluster.crash(5);
+    cluster.write(1);
+    for machine in cluster.machines().skip(2 * usize::from(SHARDS)).take(1) {
+        machine.flushing = false;
+    }
+    cluster.write(2);
+    cluster.tick(100);
+    assert!(cluster.node(3).shard(0).status().disk_stalled);
+    assert_eq!(cluster.newest().next_shards(), Some(SHARDS));
+
+    cluster.start(5);
+    cluster.tick(200);
+    assert_eq!(cluster.newest().next_shards(), None);
+}

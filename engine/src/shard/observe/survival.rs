@@ -5,9 +5,10 @@
 //!
 //! Invariant: a voter counts only if this shard hears it. So a node that is cut off says 0.
 
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::{GroupId, Membership, NodeId};
 
 use crate::cluster_health::spare_voters;
+use crate::group::Group;
 use crate::shard::Shard;
 use crate::shard::board::KnownGroups;
 use crate::verdict::{Counts, Verdict};
@@ -25,7 +26,14 @@ impl Shard {
             }
 
             let counts = |voter| !led.behind.contains(&voter) && self.counts_fully(voter, group);
-            spare_voters(members.voters(), members.outgoing(), counts)
+            let spare_in = |members: &Membership| spare_voters(members.voters(), members.outgoing(), counts);
+
+            // The leader's report may be a second old, so the replica here may know of later voters.
+            let own = self.groups.get(group).map(Group::core);
+            match own.filter(|own| own.memberships().last_index() > led.view.committed.index) {
+                Some(own) => spare_in(members).min(spare_in(own.membership())),
+                None => spare_in(members),
+            }
         };
         self.groups.ids().map(of_group).min().flatten().unwrap_or(0)
     }

@@ -54,6 +54,7 @@ impl World {
                 Handicap::Lossy => self.network.uplinks[node].lost_per_million = 200_000,
                 Handicap::Flapping if self.active_faults.is_stop_judged => {}
                 Handicap::Flapping => {
+                    self.active_faults.flap_ends_us = self.now_us() + AWAY_US;
                     self.act(FaultAction::Cut { cut: Cut::Isolate(FaultTarget::Node(node)), for_us: AWAY_US })?;
                 }
                 Handicap::Drained => {

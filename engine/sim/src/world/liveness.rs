@@ -109,6 +109,14 @@ impl World {
         if !is_judged {
             return Ok(());
         }
+
+        // The guarantee gives `wait` 3 s to see a link that drops its packets, and a flap is shorter. So it is asked again.
+        let flap_ends_us = self.active_faults.flap_ends_us;
+        if self.now_us() < flap_ends_us {
+            self.run_until(flap_ends_us)?;
+            return self.judge_verdict();
+        }
+
         let node = *self.streams.nemesis.pick(&allowed);
         self.note(format_args!("operator: `wait` allows the stop of n{}", node + 1));
         (0..self.plan.nodes).for_each(|node| self.cancel_coming_faults(node));

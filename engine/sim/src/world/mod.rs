@@ -92,6 +92,8 @@ pub(crate) struct ActiveFaults {
     pub(crate) refusing_until_us: BTreeMap<usize, u64>,
     /// A stop that `wait` has allowed is being judged. `wait` cannot foresee a further fault, so none may begin.
     pub(crate) is_stop_judged: bool,
+    /// When the latest cut of a flapping node ends.
+    pub(crate) flap_ends_us: u64,
     /// Faults of an earlier epoch are over.
     pub(crate) epoch: u32,
 }

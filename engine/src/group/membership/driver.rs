@@ -229,7 +229,8 @@ impl MembershipDriver {
         }
     }
 
-    /// Starts a handover to a reachable node of `staying`. Returns `false` if there is none, or after too many attempts.
+    /// Starts a handover to a reachable node of `staying` that would keep the group. Returns `false` if there is none, or
+    /// after too many attempts.
     fn hand_over(&mut self, staying: &[NodeId], core: &mut RaftCore, peers: &Peers) -> bool {
         if self.handovers >= HANDOVERS_MAX {
             return false;

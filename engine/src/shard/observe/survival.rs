@@ -1,7 +1,7 @@
 //! Counts for the metrics how many further nodes may fail before one of this shard's groups loses its majority.
 //!
-//! `ringraft status` asks every node. A shard has only the reports of the groups' leaders and of its peers, so it counts
-//! from those, also for the groups of which it has no replica.
+//! `ringraft status` asks every node. A shard has only its own replicas and the reports of the groups' leaders and of its
+//! peers. So it counts from those, also for the groups of which it has no replica.
 //!
 //! Invariant: a voter counts only if this shard hears it. So a node that is cut off says 0.
 

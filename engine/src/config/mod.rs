@@ -218,6 +218,9 @@ settings! {
         /// With repair = auto, the node stops if a shard is damaged again this soon after a repair, because its disk
         /// may be failing.
         repair_pause_ms: u64 = 86_400_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_REPAIR_PAUSE_MS", own;
+        /// When a node has been away for this long, the other nodes take over its groups. It stays a member, and gets its
+        /// share again if it returns. 0: never. The cluster uses the value of the leader of group 0.
+        rebuild_after_ms: u64 = 900_000, 0..=31_536_000_000, "milliseconds", "RINGRAFT_REBUILD_AFTER_MS", own + reload;
         /// The node stops when one of its shards makes no progress for this long.
         watchdog_ms: u64 = 10_000, 100..=3_600_000, "milliseconds", "RINGRAFT_WATCHDOG_MS", own;
         /// Largest number of HTTP and gRPC connections; further ones wait until one ends. The node lowers it if the

@@ -432,6 +432,7 @@ impl ValidNodeConfig {
             redis_keys_max: self.redis_keys_max as usize,
             spreads_leaders: self.spread_leaders == Switch::On,
             places_evenly: self.placement == Placement::Even,
+            rebuild_after_ms: self.rebuild_after_ms,
             copies: CopyLimits {
                 bytes_per_second_min: self.copy_bytes_per_second_min,
                 bytes_per_second_max: self.copy_bytes_per_second_max,

@@ -86,6 +86,8 @@ pub struct LiveSettings {
     pub spreads_leaders: bool,
     /// The setting `placement` is `even`.
     pub places_evenly: bool,
+    /// How long a node may be away before the others take over its groups; 0: for ever.
+    pub rebuild_after_ms: u64,
     /// The bounds of the pace of backups, and of snapshots for other nodes.
     pub copies: CopyLimits,
     /// When snapshots are taken, and how fast they move.
@@ -108,6 +110,7 @@ impl Default for LiveSettings {
             redis_keys_max: 100_000,
             spreads_leaders: false,
             places_evenly: false,
+            rebuild_after_ms: 900_000,
             copies: CopyLimits::default(),
             snapshots: SnapshotSettings::default(),
         }

@@ -205,6 +205,53 @@ pub struct OutlookReport {
     pub placement: Option<String>,
     /// The nodes that have no memory or disk space for another group.
     pub short_nodes: Vec<u64>,
+    /// The nodes that are away, or have only just returned.
+    pub absences: Vec<AbsenceReport>,
+}
+
+/// A node that is away or has only just returned, and what happens to its groups.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AbsenceReport {
+    /// The node.
+    pub node: u64,
+    /// The time since it first went away. Short returns in between do not count as its end.
+    pub since_ms: u64,
+    /// If it is back: the time until groups may move to it again.
+    pub steady_in_ms: Option<u64>,
+    /// The time until the others take over its groups, or 0 if that is due. `None` if they never do, because the node is
+    /// drained or `rebuild_after_ms` is 0.
+    pub rebuild_in_ms: Option<u64>,
+    /// Whether an operator has drained it.
+    pub drained: bool,
+    /// The groups in which it votes, or is meant to.
+    pub groups: u32,
+    /// Those of them that no other node can take over.
+    pub groups_kept: u32,
+    /// The reason for the first of those.
+    pub kept_for: Option<Obstacle>,
+}
+
+impl AbsenceReport {
+    /// Whether the node has been away for `rebuild_after_ms`, and still is.
+    #[must_use]
+    pub fn is_lost(&self) -> bool {
+        self.steady_in_ms.is_none() && self.rebuild_in_ms == Some(0)
+    }
+}
+
+/// Why a replica cannot move to another node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Obstacle {
+    /// Its group has no majority.
+    NoMajority,
+    /// Every node that could take it has a replica of that group already.
+    NoSpareNode,
+    /// Its group would be less safe from the failure of a zone.
+    Zones,
+    /// The nodes that could take it are short of memory or disk space.
+    NoRoom,
 }
 
 /// The state of one replica.

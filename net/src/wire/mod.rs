@@ -36,6 +36,7 @@ pub(crate) mod command;
 mod condition;
 pub(crate) mod health;
 mod heartbeat;
+mod inventory;
 pub mod items;
 pub(crate) mod link_test;
 #[cfg(test)]
@@ -67,6 +68,7 @@ pub use heartbeat::{
     HeartbeatAnswer, HeartbeatAnswers, HeartbeatAnswersRef, Heartbeats, HeartbeatsRef, view_heartbeat_answers,
     view_heartbeats,
 };
+pub use inventory::{INVENTORY_SINCE, Inventory, Size};
 pub use peer::{
     DIGEST_BYTES, Digest, PEER_MESSAGE_BYTES, PeerBody, PeerMessage, SNAPSHOT_ANSWER_BYTES, SNAPSHOT_PIECE_BYTES,
     SnapshotAnswer, SnapshotPiece, begin_append, begin_snapshot_piece, view_digest, view_peer_message,

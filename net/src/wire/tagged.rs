@@ -7,6 +7,7 @@ use super::archive::WireError;
 use super::bulletin::{BULLETIN, Bulletin, view_bulletin};
 use super::condition::{CONDITION, view_condition};
 use super::health::{HEALTH, HealthReport, STATE_SIZES, StateSizes, view_health, view_state_sizes};
+use super::inventory::{INVENTORY, Inventory, view_inventory};
 use super::link_test::{LINK_TEST, LinkTest, view_link_test};
 use super::oldest::{OLDEST_PROTOCOL, OldestProtocol, view_oldest_protocol};
 use super::pins::{PINS, Pins, view_pins};
@@ -88,6 +89,8 @@ pub enum Tagged {
     Conflict(Option<Conflict>),
     /// What speaks against the sender.
     Condition(Condition),
+    /// The condition of the sender's whole node, and the sizes of the groups that it leads.
+    Inventory(Inventory),
 }
 
 impl Tagged {
@@ -117,6 +120,7 @@ impl Tagged {
             TESTIMONY => view_testimony(frame.head).map(Self::Testimony),
             CONFLICT => view_conflict(frame.head).map(Self::Conflict),
             CONDITION => view_condition(frame.head).map(Self::Condition),
+            INVENTORY => view_inventory(frame.head).map(Self::Inventory),
             _ => Err(WireError { type_name: "report of a known kind", bytes: frame.head.len() }),
         }
     }

@@ -50,3 +50,18 @@ pub(crate) fn may_get_leaders(may_lead: bool, is_on_probation: bool) -> bool {
 pub(crate) fn lowers_count(reason: Reason) -> bool {
     sound::lowers_count(reason) && !(is_active(Mutant::HungDiskCounts) && reason == Reason::Stalled)
 }
+
+pub(crate) fn rebuild_in_ms(away_ms: u64, rebuild_after_ms: u64) -> Option<u64> {
+    sound::rebuild_in_ms(away_ms, rebuild_after_ms).filter(|_| !is_active(Mutant::LostNodeKeepsGroups))
+}
+
+pub(crate) fn takers_for_rebuild<Nodes: BitAnd<Output = Nodes>>(spare: Nodes, in_safe_zone: Nodes) -> Nodes {
+    if is_active(Mutant::RebuildIgnoresZones) {
+        return spare;
+    }
+    sound::takers_for_rebuild(spare, in_safe_zone)
+}
+
+pub(crate) fn takes_move_back(cannot_end: bool) -> bool {
+    sound::takes_move_back(cannot_end) && !is_active(Mutant::MoveWaitsForTheDead)
+}

@@ -62,3 +62,19 @@ pub(crate) fn may_get_leaders(may_lead: bool, is_on_probation: bool) -> bool {
 pub(crate) fn lowers_count(_reason: Reason) -> bool {
     true
 }
+
+/// How much longer a node may be away until the others take over its groups. `None` if they never do.
+pub(crate) fn rebuild_in_ms(away_ms: u64, rebuild_after_ms: u64) -> Option<u64> {
+    (rebuild_after_ms > 0).then(|| rebuild_after_ms.saturating_sub(away_ms))
+}
+
+/// The nodes that may stand in for a lost one. When a whole zone fails, its groups must not pile up in the others: the
+/// next failure of a zone would stop them, and all would have to move back.
+pub(crate) fn takers_for_rebuild<Nodes: BitAnd<Output = Nodes>>(spare: Nodes, in_safe_zone: Nodes) -> Nodes {
+    spare & in_safe_zone
+}
+
+/// A move that cannot end is taken back. Otherwise its group would never be planned again.
+pub(crate) fn takes_move_back(cannot_end: bool) -> bool {
+    cannot_end
+}

@@ -181,6 +181,9 @@ mutants! {
     OnlyNodesEven, "only-nodes-even", "the placement `even` evens out the nodes, and leaves a whole shard on one core";
     BalanceBeforeZones, "balance-before-zones", "a move for balance puts the majority of a group into one zone";
     BalanceWithoutAgreement, "balance-without-agreement", "groups are evened out although some nodes have the placement `ring`";
+    LostNodeKeepsGroups, "lost-node-keeps-groups", "nobody takes over the groups of a node that is gone for good";
+    RebuildIgnoresZones, "rebuild-ignores-zones", "the groups of a failed zone pile up in the other zones";
+    MoveWaitsForTheDead, "move-waits-for-the-dead", "a move to a node that has died is never planned again";
 }
 
 const NONE: u32 = u32::MAX;

@@ -3,9 +3,11 @@
 //! `ringraft wait` and the simulator's operator both ask here.
 //! Two consecutive polls show whether the members keep up: entries committed at the first must be applied everywhere at
 //! the second.
-//! `survival.rs` counts the nodes that may still fail, and `moves.rs` says whether the groups have settled.
+//! `survival.rs` counts the nodes that may still fail, `moves.rs` says whether the groups have settled, and
+//! `absences.rs` what follows from the nodes that are away.
 //! Invariant: missing information counts as a problem.
 
+mod absences;
 mod moves;
 mod resharding;
 mod summary;
@@ -20,6 +22,7 @@ use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::absences::lost_majority;
 pub use self::resharding::Resharding;
 pub(crate) use self::survival::spare_voters;
 use crate::verdict::{Counts, Verdict, condition_of_replica, condition_of_shard};
@@ -77,10 +80,10 @@ impl ClusterReport {
         };
         problems.extend(change.iter().filter(|change| !is_next(change)).map(Resharding::to_string));
         let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+        let mut by_group = self.replicas_by_group();
         for group in 0..topology.groups {
-            for problem in
-                of_group(&self.replicas_by_node(group), before.get(&group).copied(), without, change.as_ref())
-            {
+            let replicas = by_group.remove(&group).unwrap_or_default();
+            for problem in of_group(&replicas, before.get(&group).copied(), without, change.as_ref()) {
                 groups.entry(problem).or_default().push(group);
             }
         }
@@ -230,6 +233,12 @@ fn named(groups: &[u32]) -> String {
     let more = if more == 0 { String::new() } else { format!(" and {more} more") };
     let noun = if groups.len() == 1 { "group" } else { "groups" };
     format!("{noun} {}{more}", named.join(", "))
+}
+
+/// `node 3` or `nodes 3, 4`.
+pub(crate) fn nodes_named(nodes: &[u64]) -> String {
+    let noun = if nodes.len() == 1 { "node" } else { "nodes" };
+    format!("{noun} {}", nodes.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
 }
 
 /// The sentence for a shard that has no link to the node `peer`, or hears nothing from it.

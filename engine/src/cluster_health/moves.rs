@@ -12,7 +12,7 @@ use ringraft_net::condition::Reason;
 use ringraft_net::status_report::{OutlookReport, ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
 
-use super::{ClusterReport, named, serving_leader};
+use super::{ClusterReport, named, nodes_named, serving_leader};
 use crate::verdict::condition_of_shard;
 
 /// The kinds of background work that bring a group's data to another node.
@@ -28,6 +28,11 @@ impl ClusterReport {
     /// The reasons why the cluster is not settled, one sentence each: its moves, and its [`Self::problems`].
     #[must_use]
     pub fn unsettled(&self, topology: &Topology, before: &BTreeMap<u32, u64>) -> Vec<String> {
+        // All else follows from that, and changes from one poll to the next.
+        if let Some(lost) = self.lost_majority(topology) {
+            return vec![lost];
+        }
+
         let mut reasons: Vec<String> =
             [self.moves(), self.held_moves(), self.placement_disagreement()].into_iter().flatten().collect();
         reasons.extend(self.problems(topology, before, None));
@@ -88,7 +93,7 @@ impl ClusterReport {
             let who = match short {
                 [] => String::from("a new member is"),
                 [node] => format!("node {node} is"),
-                nodes => format!("nodes {} are", joined(nodes)),
+                nodes => format!("{} are", nodes_named(nodes)),
             };
             return Some(format!(
                 "{groups} cannot move, because {who} short of memory or disk space: raise memory_bytes_max, free some \
@@ -118,8 +123,7 @@ impl ClusterReport {
         }
 
         let side = |(placement, nodes): (&&str, &BTreeSet<u64>)| {
-            let noun = if nodes.len() == 1 { "node" } else { "nodes" };
-            format!("`{placement}` on {noun} {}", joined(nodes))
+            format!("`{placement}` on {}", nodes_named(&Vec::from_iter(nodes.iter().copied())))
         };
         let sides: Vec<String> = placements.iter().map(side).collect();
         Some(format!(
@@ -244,8 +248,4 @@ fn lacks_room(leader: &ReplicaReport) -> bool {
 
 fn groups_are(count: u64) -> String {
     if count == 1 { String::from("1 group is") } else { format!("{count} groups are") }
-}
-
-fn joined<'a>(nodes: impl IntoIterator<Item = &'a u64>) -> String {
-    nodes.into_iter().map(u64::to_string).collect::<Vec<_>>().join(", ")
 }

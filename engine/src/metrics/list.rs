@@ -4,6 +4,8 @@
 //! Values shown in seconds are stored in microseconds.
 //! Names that begin with `raft_` are those of common Raft dashboards. Our own begin with `ringraft_`.
 
+use ringraft_net::status_report::AbsenceReport;
+
 use super::histogram::Histogram;
 use super::record::Tally;
 use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
@@ -12,6 +14,11 @@ use super::sample::{FollowerSample, GroupSample, NodeSample, ShardSample};
 type OfNode = fn(&NodeSample) -> u64;
 /// Extracts a value from a replica's sample.
 type OfGroup = fn(&GroupSample) -> u64;
+
+/// The nodes that are lost, if this shard leads group 0.
+fn lost_nodes(shard: &ShardSample) -> impl Iterator<Item = &AbsenceReport> {
+    shard.status.outlook.iter().flat_map(|outlook| &outlook.absences).filter(|absence| absence.is_lost())
+}
 
 /// The source of a metric's values, which also determines its labels.
 #[derive(Clone, Copy)]
@@ -151,7 +158,11 @@ pub const METRICS: &[Metric] = &[
     metric("ringraft_failures_survived", Node(|node| node.failures_survived.into()),
         "How many further nodes may fail before a group of the cluster loses its majority, as far as this node can tell; 0 too if one has lost it. The lowest value of all nodes counts."),
     metric("ringraft_voters_wanted", Node(|node| node.largest(|shard| shard.status.voters_wanted)),
-        "The voters that every group should have at least: the replication factor, but no more than there are nodes, and at most 5."),
+        "The voters that every group should have at least: the replication factor, but no more than there are nodes."),
+    metric("ringraft_nodes_lost", Node(|node| node.largest(|shard| lost_nodes(shard).count() as u64)),
+        "Members that have been away for rebuild_after_ms, and still are. Only the leader of group 0 counts them; the others say 0."),
+    metric("ringraft_replicas_not_rebuilt", Node(|node| node.largest(|shard| lost_nodes(shard).map(|lost| u64::from(lost.groups_kept)).sum())),
+        "Replicas on those nodes that no other node can take over. Only the leader of group 0 counts them."),
     metric("ringraft_keys", Node(|node| node.sums.keys), "Number of keys in all replicas, not counting keys that the cluster uses itself."),
     metric("ringraft_sessions", Node(|node| node.sums.sessions), "Number of client sessions in all replicas."),
 

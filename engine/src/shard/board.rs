@@ -21,7 +21,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use ringraft_access::Access;
+use ringraft_net::condition::Condition;
 use ringraft_net::slots;
+use ringraft_net::wire::Inventory;
 use ringraft_raft::{GroupId, NodeId};
 
 use self::saving::Saved;
@@ -125,6 +127,7 @@ pub type KnownGroups = BTreeMap<u32, LedGroup>;
 struct ShardPost {
     led: Vec<LedGroup>,
     pinned: Vec<u32>,
+    inventory: Inventory,
     requests: u64,
     /// What the shard sends to peers and clients in a report interval.
     sent_bytes: u64,
@@ -410,6 +413,22 @@ impl NodeBoard {
         if let Some(post) = self.posts.get_mut(usize::from(shard)) {
             post.led = led;
             post.pinned = pinned;
+        }
+    }
+
+    /// Publishes the condition of a shard, and the sizes of the groups that it leads.
+    pub(super) fn publish_inventory(&mut self, shard: u16, inventory: Inventory) {
+        if let Some(post) = self.posts.get_mut(usize::from(shard)) {
+            post.inventory = inventory;
+        }
+    }
+
+    /// The inventories of all shards together.
+    pub(super) fn inventory(&self) -> Inventory {
+        let all = || self.posts.iter().map(|post| &post.inventory);
+        Inventory {
+            condition: all().fold(Condition::default(), |sum, inventory| sum | inventory.condition),
+            groups: all().flat_map(|inventory| inventory.groups.iter().copied()).collect(),
         }
     }
 

@@ -74,6 +74,7 @@ impl Shard {
             Tagged::NoLeases => shard.io.peers.promise(from).into_iter().for_each(|promise| promise.waive()),
             Tagged::Zone(zone) => self.control.gossip.on_zone(from, zone, shard),
             Tagged::Placement { is_even } => self.control.gossip.on_placement(from, is_even, shard),
+            Tagged::Inventory(inventory) => self.control.gossip.on_inventory(from, inventory, shard),
             Tagged::Pins(pins) if pins.node == shard.settings.node.0 => {
                 for group in pins.groups {
                     with_replica(group, shard, |replica, _| replica.expect_pin())?;

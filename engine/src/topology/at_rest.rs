@@ -11,7 +11,7 @@ impl Topology {
     /// if they disagree.
     #[must_use]
     pub fn at_rest(mut self, placement: Option<Placement>) -> Self {
-        let placing = PlacementRules { placement, ..PlacementRules::agreed(Placement::Ring) };
+        let placing = PlacementRules { placement, ..PlacementRules::default() };
         let rules = LeaderRules::default();
 
         // The loop ends, because every planner's moves do.

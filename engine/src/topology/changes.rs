@@ -10,6 +10,8 @@
 //!                       └──────────────────────── remove, replace ───────────────────────^
 //! ```
 //!
+//! Adding a leaving node again, at its addresses and without an instance, takes its removal back.
+//!
 //! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once,
 //! unless the cluster has zones, because the zone of the new one is not known yet.
 //! Removing the new one while it is joining takes the replacement back: the old one is active again, with its groups.
@@ -40,10 +42,21 @@ pub enum ChangeError {
         id: u64,
     },
     /// The node is on its way out.
-    #[error("node {id} is leaving the cluster: wait until it is removed, then add it as a new node with a new id")]
+    #[error(
+        "node {id} is leaving the cluster: keep it with `ringraft node remove {id} --undo`, or wait until it is removed, \
+         then add it as a new node with a new id"
+    )]
     Leaving {
         /// The id.
         id: u64,
+    },
+    /// The node is leaving because another one takes its place.
+    #[error("node {id} is being replaced by node {new}: to keep it, remove node {new} while that is still joining")]
+    Replaced {
+        /// The id.
+        id: u64,
+        /// The node that takes its place.
+        new: u64,
     },
     /// The id belongs to a node with another data directory.
     #[error(
@@ -100,7 +113,8 @@ impl ChangeError {
 }
 
 impl Topology {
-    /// Adds a node, or updates the addresses and instance of an existing one. An `instance` of 0 means unknown.
+    /// Adds a node, or updates the addresses and instance of an existing one. An `instance` of 0 means unknown. Without
+    /// an instance, a leaving node stays.
     ///
     /// # Errors
     /// The id is or was used by another node, or the node cannot be part of this cluster.
@@ -108,6 +122,14 @@ impl Topology {
         self.refuse_removed(id)?;
         let mut next = self.clone();
         match self.position_of(id) {
+            // Only an operator names no instance. A node that repeats its `join` must not undo its own removal.
+            Some(position) if instance == 0 && self.nodes[position].is_leaving_from(addresses) => {
+                let seat = self.nodes[position].seat;
+                if let Some(new) = self.placeable().find(|node| node.seat == seat) {
+                    return Err(ChangeError::Replaced { id: id.0, new: new.id.0 });
+                }
+                next.nodes[position].state = NodeState::Active;
+            }
             Some(position) => next.nodes[position] = self.nodes[position].presented(addresses, instance)?,
             None => next.insert(id, id.0, addresses, instance)?,
         }
@@ -138,7 +160,7 @@ impl Topology {
 
     /// The position of the node whose seat a joining node takes over, while that node is still there. If the seat was
     /// handed on several times, it is the one with the lowest id.
-    fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
+    pub(super) fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
         if new.state != NodeState::Joining {
             return None;
         }
@@ -200,7 +222,17 @@ impl Topology {
                 return Err(ChangeError::NotNew { id: node.id.0, old: old.0 });
             }
         }
+
+        // A late retry must not take back the removal of the new node.
+        if instance == 0 && !node.is_placeable() {
+            return Err(ChangeError::Leaving { id: node.id.0 });
+        }
         self.add(node.id, addresses, instance)
+    }
+
+    /// Records which nodes are drained. `None` if nothing changes.
+    pub(crate) fn with_drained(&self, drained: &[NodeId]) -> Result<Option<Self>, ChangeError> {
+        self.changed(Self { drained: self.ids_of(self.set_of(drained)), ..self.clone() })
     }
 
     fn insert(&mut self, id: NodeId, seat: u64, addresses: &[String], instance: u64) -> Result<(), ChangeError> {
@@ -247,6 +279,10 @@ impl Topology {
 }
 
 impl NodeRecord {
+    fn is_leaving_from(&self, addresses: &[String]) -> bool {
+        self.state == NodeState::Leaving && self.addresses == addresses
+    }
+
     /// The updated record when a node asks to be added under this existing id. Fails if it may be a different node.
     fn presented(&self, addresses: &[String], instance: u64) -> Result<Self, ChangeError> {
         let id = self.id.0;

@@ -15,17 +15,20 @@
 //!   this topology. A group without such a report counts as moving.
 //! - A node becomes active when it has caught up in all groups that it is going to get. Moves that are held back do not
 //!   count, because they may never be made.
-//! - No new target has fewer replicas than `min(factor, nodes that stay)`, or than group 0 can have.
+//! - No move shrinks a group below `min(factor, nodes that stay)`, unless a repair waits for the removal of a dead node.
 //!
 //! A group that lost its majority sends no reports. While that lasts, no leaving node is deleted.
 //! Each group's leader drives its own membership change. The controller keeps no state: a new leader of group 0
 //! continues from the topology and the reports.
 
-use ringraft_raft::NodeId;
+use ringraft_net::status_report::AbsenceReport;
+use ringraft_raft::{GroupId, NodeId};
 
-use super::layout::GroupMove;
+use super::layout::Layout;
 use super::moves::Moves;
+use super::planner::Planner;
 use super::reports::{ControllerView, GroupReport, LeaderRules, LiveNode};
+use super::room::Room;
 use super::transfers::{Balance, PlannedTransfer, transfers};
 use super::{CONTROL_GROUP, NodeRecord, NodeState, Outlook, Placement, PlacementRules, Topology};
 
@@ -77,7 +80,7 @@ pub(super) fn next_topology(view: &ControllerView<'_>, placing: &PlacementRules,
     let mut next = topology.clone();
     if topology.next_shards.is_none() {
         let moves = Moves::new(view, placing);
-        view.activate(&mut next, &moves, moves_max);
+        view.activate(&mut next, &moves);
         view.let_go(&mut next);
         moves.begin(&mut next, moves_max);
     } else if topology.next_shards == Some(topology.shards) && topology.nodes.iter().all(|node| view.is_alive(node.id))
@@ -102,18 +105,50 @@ pub(crate) fn outlook(
 ) -> Outlook {
     let rules = LeaderRules::default();
     let view = ControllerView::new(topology, reports, alive, &rules);
-    let forecast = Moves::new(&view, placing).forecast();
+    let moves = Moves::new(&view, placing);
+    let forecast = moves.forecast();
 
     // A group that is moving counts only as that.
-    let settled_among = |moves: &[GroupMove]| moves.iter().filter(|later| view.is_settled(later.group)).count() as u32;
+    let is_settled = |group: &GroupId| view.is_settled(*group);
     Outlook {
         epoch: topology.epoch,
-        groups_moving: view.groups().filter(|group| !view.is_settled(*group)).count() as u32,
-        groups_waiting: settled_among(&forecast.waiting),
-        groups_held_back: settled_among(&forecast.held_back),
+        groups_moving: view.groups().filter(|group| !is_settled(group)).count() as u32,
+        groups_waiting: forecast.waiting.iter().map(|later| later.group).filter(is_settled).count() as u32,
+        groups_held_back: forecast.held_back.into_iter().filter(is_settled).count() as u32,
         placement: placing.placement,
-        short: placing.short(),
+        short: moves.short_nodes(),
+        absences: absences(&view, placing),
     }
+}
+
+/// What will happen to the groups of each node that is not steady.
+fn absences(view: &ControllerView<'_>, placing: &PlacementRules) -> Vec<AbsenceReport> {
+    let mut layout = Layout::new(view, placing);
+    let nodes = layout.unsteady & layout.staying;
+    if nodes.is_empty() {
+        return Vec::new();
+    }
+
+    // An operator must learn now whether the cluster can help itself, and not when the time has passed.
+    layout.lost = layout.away - layout.drained;
+    let plan = Planner::new(&layout, view, Room::new(view, placing), placing.is_ring()).plan();
+
+    let report = |position: usize| {
+        let node = view.topology.nodes[position].id;
+        let drained = layout.drained.contains(position);
+        let mut obstacles = plan.kept.iter().filter(|(lost, _)| *lost == position).map(|(_, obstacle)| *obstacle);
+        AbsenceReport {
+            node: node.0,
+            since_ms: placing.absences.since_ms(node).unwrap_or(0),
+            steady_in_ms: placing.absences.steady_in_ms(node),
+            rebuild_in_ms: placing.absences.rebuild_in_ms(node).filter(|_| !drained),
+            drained,
+            groups: view.groups().filter(|group| view.relies_on(*group, node)).count() as u32,
+            groups_kept: obstacles.clone().count() as u32,
+            kept_for: obstacles.next(),
+        }
+    };
+    nodes.iter().map(report).collect()
 }
 
 /// The first reason why the cluster is not stable: a node does not answer, or a group has no leader, is moving or has a
@@ -131,16 +166,22 @@ pub(crate) fn unrest(topology: &Topology, reports: &[GroupReport], alive: &[Live
 
 impl ControllerView<'_> {
     /// Activates the joining nodes that have caught up in all their groups, and get no further ones.
-    fn activate(&self, next: &mut Topology, moves: &Moves<'_>, moves_max: usize) {
+    fn activate(&self, next: &mut Topology, moves: &Moves<'_>) {
         let current: Vec<NodeId> = self.joining().filter(|node| self.is_current(*node)).collect();
         if current.is_empty() {
             return; // spares the forecast
         }
 
-        let awaiting = moves.awaiting_groups(moves_max);
+        let awaiting = moves.awaiting_groups();
         for node in next.nodes.iter_mut().filter(|node| current.contains(&node.id) && !awaiting.contains(&node.id)) {
             node.state = NodeState::Active;
         }
+    }
+
+    /// Whether a node votes in a group, or is meant to.
+    fn relies_on(&self, group: GroupId, node: NodeId) -> bool {
+        let votes = self.latest_report(group).is_some_and(|report| report.membership.is_voter(node));
+        votes || self.topology.replicas(group).contains(&node)
     }
 
     /// Whether a node has caught up in all groups that it has so far.
@@ -158,6 +199,7 @@ impl ControllerView<'_> {
             self.topology.nodes.iter().filter(|node| self.holds_nothing(node)).map(|node| node.id.0).collect();
         next.nodes.retain(|node| !gone.contains(&node.id.0));
         next.zones.retain(|node, _| !gone.contains(&node.0));
+        next.drained.retain(|node| !gone.contains(&node.0));
         next.removed.extend(gone);
         next.removed.sort_unstable();
     }

@@ -9,7 +9,7 @@
 //!
 //! That is format 1. A topology with `"next_shards":2` or `"zones":{"1":"rack-a"}` at its end has format 2, which only
 //! nodes of protocol 8 read. One in which a group has more replicas than the factor has format 3, which needs
-//! protocol 11.
+//! protocol 11. One with `"drained":[2]` at its end, or with more than five voters of group 0, has format 4.
 //!
 //! Invariants: the encoding is canonical, as compare-and-set requires. A decoded topology is valid. Unknown fields are
 //! refused rather than ignored, because the next change would lose them.
@@ -19,10 +19,13 @@ use std::collections::BTreeMap;
 use ringraft_raft::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{BYTES_MAX, NodeRecord, NodeState, Topology, TopologyError};
+use super::{BYTES_MAX, CONTROL_GROUP, CONTROL_VOTERS, NodeRecord, NodeState, Topology, TopologyError};
 
 /// The highest format of a topology.
-pub const FORMAT_MAX: u32 = 3;
+pub const FORMAT_MAX: u32 = 4;
+
+/// The first protocol version whose nodes read format 4.
+pub(crate) const FORMAT_4_SINCE: u16 = 12;
 
 /// The format version, which is parsed before the rest.
 #[derive(Deserialize)]
@@ -50,6 +53,8 @@ struct Document {
     next_shards: Option<u16>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     zones: BTreeMap<u64, String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    drained: Vec<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -86,6 +91,9 @@ impl Topology {
 
     /// The lowest format that can hold this topology.
     pub(crate) fn format(&self) -> u32 {
+        if !self.drained.is_empty() || self.replicas(CONTROL_GROUP).len() > CONTROL_VOTERS {
+            return 4;
+        }
         if self.largest_placement() > self.replication_factor as usize {
             return 3;
         }
@@ -109,6 +117,7 @@ impl Topology {
             placements: placements.collect(),
             next_shards: self.next_shards,
             zones: self.zones.iter().map(|(node, zone)| (node.0, zone.clone())).collect(),
+            drained: self.drained.iter().map(|node| node.0).collect(),
         };
         serde_json::to_vec(&document).expect("numbers, lists and strings are always JSON")
     }
@@ -137,6 +146,7 @@ impl Topology {
             placements: placements.collect(),
             next_shards: document.next_shards,
             zones: document.zones.into_iter().map(|(node, zone)| (NodeId(node), zone)).collect(),
+            drained: document.drained.into_iter().map(NodeId).collect(),
         };
         topology.validate()?;
         if topology.format() != head.format {

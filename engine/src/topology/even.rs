@@ -17,7 +17,8 @@
 //! - Every move makes a shard more even; or leaves it so, and makes the nodes more even; or leaves both so, and takes a
 //!   replica to a lower id. So does any part of a plan, if the rest is not made. So the moves come to an end.
 //! - Without zones they end only when the cores of each shard differ by at most one replica, and every node has its share.
-//! - A plan moves at most one replica of a group.
+//! - A plan moves at most one replica of a group, and only to a node that has room for it.
+//! - A lost node neither gives nor takes, and has no share.
 //! - The work is one pass over all groups, and for each move a few passes over one shard's groups and the pairs of nodes.
 
 use std::cmp::Reverse;
@@ -25,6 +26,7 @@ use std::collections::{BTreeSet, BinaryHeap};
 
 use super::layout::{GroupMove, Layout, Loads};
 use super::node_set::NodeSet;
+use super::room::Room;
 use crate::rules;
 
 /// The most equal moves among which one is sought that gives a group the same nodes as another.
@@ -64,6 +66,7 @@ struct ShardGroups {
 /// One plan of moves for balance.
 pub(super) struct EvenPlan<'a> {
     layout: &'a Layout<'a>,
+    room: Room<'a>,
     shards: Vec<ShardGroups>,
     /// By node.
     shares: Vec<usize>,
@@ -75,16 +78,27 @@ pub(super) struct EvenPlan<'a> {
 
 impl<'a> EvenPlan<'a> {
     /// Begins a plan for the groups for which `is_movable` holds. None of them may be on a leaving node.
-    pub(super) fn new(layout: &'a Layout<'a>, is_movable: impl Fn(usize) -> bool) -> Self {
+    pub(super) fn new(layout: &'a Layout<'a>, room: Room<'a>, is_movable: impl Fn(usize) -> bool) -> Self {
         let loads = &layout.loads;
         let mut shards = vec![ShardGroups::default(); loads.shards()];
         for (number, shard) in shards.iter_mut().enumerate() {
             let groups = || (number..layout.placements.len()).step_by(loads.shards()).filter(|group| *group != 0);
             shard.movable = groups().filter(|group| is_movable(*group)).collect();
             shard.placements = groups().map(|group| layout.placements[group]).collect();
-            shard.takers = takers_by_giver(layout, &shard.movable);
+            shard.takers = takers_by_giver(layout, &room, &shard.movable);
         }
-        Self { layout, shards, shares: shares(layout), giving: loads.clone(), taking: loads.clone() }
+        Self { layout, room, shards, shares: shares(layout), giving: loads.clone(), taking: loads.clone() }
+    }
+
+    /// From now on, plans as if every node had room for everything.
+    pub(super) fn ignore_room(&mut self) {
+        if self.room.tight().is_empty() {
+            return;
+        }
+        self.room.lift();
+        for shard in &mut self.shards {
+            shard.takers = takers_by_giver(self.layout, &self.room, &shard.movable);
+        }
     }
 
     pub(super) fn share(&self, node: usize) -> usize {
@@ -95,7 +109,7 @@ impl<'a> EvenPlan<'a> {
     pub(super) fn givers(&self, takers: NodeSet) -> NodeSet {
         let gives =
             |giver: &usize| (0..self.shards.len()).any(|shard| self.gains(shard, *giver, takers).next().is_some());
-        self.layout.staying.iter().filter(gives).collect()
+        self.layout.lasting().iter().filter(gives).collect()
     }
 
     /// Plans up to `moves_max` further moves, those with the largest difference on their shard first. `allowance` has the
@@ -109,7 +123,7 @@ impl<'a> EvenPlan<'a> {
         while moves.len() < moves_max
             && let Some((bound, Reverse(shard))) = waiting.pop()
         {
-            let takers = self.layout.staying.iter().filter(|node| allowance[*node] > 0).collect();
+            let takers = self.layout.lasting().iter().filter(|node| allowance[*node] > 0).collect();
             let Some(step) = self.find_step(shard, takers) else { continue };
 
             // If the gain is below its bound, another shard may have a larger one.
@@ -130,13 +144,13 @@ impl<'a> EvenPlan<'a> {
             return Some(step);
         }
 
-        // The groups that allowed this gain have moved earlier in the plan.
-        self.shards[shard].takers = takers_by_giver(self.layout, &self.shards[shard].movable);
+        // The groups that allowed this gain have moved earlier in the plan, or no longer fit.
+        self.shards[shard].takers = takers_by_giver(self.layout, &self.room, &self.shards[shard].movable);
         self.step_with(self.best_gain(shard, takers)?, shard, takers)
     }
 
     fn best_gain(&self, shard: usize, takers: NodeSet) -> Option<Gain> {
-        let all = self.layout.staying.iter().flat_map(|giver| self.gains(shard, giver, takers));
+        let all = self.layout.lasting().iter().flat_map(|giver| self.gains(shard, giver, takers));
         all.map(|(_, gain)| gain).max()
     }
 
@@ -169,7 +183,7 @@ impl<'a> EvenPlan<'a> {
         for &group in &self.shards[shard].movable {
             let replicas = self.layout.placements[group];
             for giver in replicas.iter().filter(|giver| !takers_of[*giver].is_empty()) {
-                let allowed = self.layout.takers(takers_of[giver], replicas, giver);
+                let allowed = self.layout.takers(self.room.takers(group, takers_of[giver]), replicas, giver);
                 equal_steps.extend(allowed.iter().map(|taker| Step { group, giver, taker, gain }));
             }
             if equal_steps.len() >= EQUAL_MOVES_MAX {
@@ -188,6 +202,7 @@ impl<'a> EvenPlan<'a> {
     fn take_step(&mut self, shard: usize, step: Step) -> GroupMove {
         self.giving.remove(step.group, NodeSet::EMPTY.with(step.giver));
         self.taking.add(step.group, NodeSet::EMPTY.with(step.taker));
+        self.room.take(step.group, NodeSet::EMPTY.with(step.taker));
 
         let target = self.target_of(step);
         self.shards[shard].movable.retain(|group| *group != step.group);
@@ -197,24 +212,26 @@ impl<'a> EvenPlan<'a> {
 }
 
 /// For each node, the nodes to which it could give its replica of one of these groups.
-fn takers_by_giver(layout: &Layout<'_>, groups: &[usize]) -> Vec<NodeSet> {
+fn takers_by_giver(layout: &Layout<'_>, room: &Room<'_>, groups: &[usize]) -> Vec<NodeSet> {
     let mut takers = vec![NodeSet::EMPTY; layout.topology.nodes.len()];
     for group in groups {
         let replicas = layout.placements[*group];
+        let with_room = room.takers(*group, layout.lasting());
         for giver in replicas.iter() {
-            takers[giver] = takers[giver] | layout.takers(layout.staying, replicas, giver);
+            takers[giver] = takers[giver] | layout.takers(with_room, replicas, giver);
         }
     }
     takers
 }
 
-/// The share of each node. A leaving node has none.
+/// The share of each node. A node that is leaving or lost has none.
 fn shares(layout: &Layout<'_>) -> Vec<usize> {
-    let nodes = layout.staying.len();
-    let replicas = (layout.placements.len() - 1) * layout.group_size();
+    let nodes = layout.lasting().len();
+    let on_lost_nodes: usize = (layout.staying & layout.lost).iter().map(|node| layout.loads.of_node(node)).sum();
+    let replicas = ((layout.placements.len() - 1) * layout.group_size()).saturating_sub(on_lost_nodes);
 
     let mut shares = vec![0; layout.topology.nodes.len()];
-    for (rank, node) in layout.staying.iter().enumerate() {
+    for (rank, node) in layout.lasting().iter().enumerate() {
         shares[node] = replicas / nodes + usize::from(rank < replicas % nodes);
     }
     shares

@@ -7,8 +7,9 @@
 use ringraft_raft::{GroupId, NodeId};
 
 use super::node_set::NodeSet;
+use super::reports::ControllerView;
 use super::zones::Zones;
-use super::{NodeRecord, Topology};
+use super::{CONTROL_GROUP, CONTROL_VOTERS, NodeRecord, PlacementRules, Topology};
 use crate::rules;
 
 /// A new target for a group.
@@ -63,19 +64,35 @@ impl Loads {
     }
 }
 
-/// Where the groups of a topology are.
+/// Where the groups of a topology are, and which nodes a plan may use.
 pub(super) struct Layout<'a> {
     pub(super) topology: &'a Topology,
     pub(super) zones: Zones,
     /// The nodes that are not leaving.
     pub(super) staying: NodeSet,
+    /// The nodes that answer now.
+    pub(super) alive: NodeSet,
+    /// The nodes whose replicas do not work now. One of them may still be alive, for example during a repair.
+    pub(super) away: NodeSet,
+    /// The nodes that are away, or have only just returned.
+    pub(super) unsteady: NodeSet,
+    /// The nodes that have been dead or full for some seconds.
+    pub(super) out: NodeSet,
+    /// The nodes whose groups the others take over.
+    pub(super) lost: NodeSet,
+    pub(super) drained: NodeSet,
+    /// The nodes that join in place of another one, and do not run yet.
+    pub(super) awaited: NodeSet,
+    /// The number of voters that group 0 should have if there are enough nodes.
+    pub(super) control_voters_max: usize,
     /// The target of each group.
     pub(super) placements: Vec<NodeSet>,
     pub(super) loads: Loads,
 }
 
 impl<'a> Layout<'a> {
-    pub(super) fn new(topology: &'a Topology) -> Self {
+    pub(super) fn new(view: &ControllerView<'a>, placing: &PlacementRules) -> Self {
+        let topology = view.topology;
         let placements: Vec<NodeSet> = topology.placements.iter().map(|replicas| topology.set_of(replicas)).collect();
 
         let nodes = vec![0; topology.nodes.len()];
@@ -84,8 +101,42 @@ impl<'a> Layout<'a> {
             loads.add(group, *replicas);
         }
 
-        let staying = topology.set_where(NodeRecord::is_placeable);
-        Self { topology, zones: Zones::new(topology), staying, placements, loads }
+        // Whoever drains a node looks after it, and knows when it will be back.
+        let absences = &placing.absences;
+        let drained = topology.set_of(&placing.drained);
+        let lost = topology.set_where(|node| absences.is_lost(node.id)) - drained;
+
+        let alive = topology.set_where(|node| view.is_alive(node.id));
+        let replacing = topology.set_where(|node| topology.replaced_by(node).is_some());
+        let control_voters_max =
+            if placing.has_older_member { CONTROL_VOTERS } else { topology.voters_max(CONTROL_GROUP) };
+        Self {
+            topology,
+            zones: Zones::new(topology),
+            staying: topology.set_where(NodeRecord::is_placeable),
+            alive,
+            away: topology.set_where(|node| absences.is_away(node.id)),
+            unsteady: topology.set_where(|node| absences.since_ms(node.id).is_some()),
+            out: topology.set_where(|node| absences.is_out(node.id)),
+            lost,
+            drained,
+            awaited: replacing - alive - lost,
+            control_voters_max,
+            placements,
+            loads,
+        }
+    }
+
+    /// The nodes that share the groups in the long run.
+    pub(super) fn lasting(&self) -> NodeSet {
+        self.staying - self.lost
+    }
+
+    /// The nodes that may get a replica although no operator has asked for a change.
+    pub(super) fn open(&self) -> NodeSet {
+        // A drained node is left out of a rebuild, and so out of the balance that would hand it the same groups.
+        let left_alone = if self.lost.is_empty() { NodeSet::EMPTY } else { self.drained };
+        (self.staying & self.alive) - self.away - self.out - left_alone
     }
 
     /// The number of replicas that each group but group 0 should have.

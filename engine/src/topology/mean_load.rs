@@ -10,12 +10,13 @@ use std::cmp::Reverse;
 use super::layout::Layout;
 use super::node_set::NodeSet;
 use super::ring::Ring;
+use super::room::Room;
 
 /// Moves at most one replica of each group. `placements` begins with group 0, which stays as it is.
-pub(super) fn approach_mean_load(layout: &Layout<'_>, placements: &mut [NodeSet]) {
+pub(super) fn approach_mean_load(layout: &Layout<'_>, room: &mut Room<'_>, placements: &mut [NodeSet]) {
     let groups = placements.len() - 1;
     let size = layout.group_size();
-    let nodes = layout.staying.len();
+    let nodes = layout.lasting().len().max(1);
     let most = Ring::capacity(groups, size, nodes);
     let least = (2 * groups * size).div_ceil(nodes).saturating_sub(most);
 
@@ -24,18 +25,20 @@ pub(super) fn approach_mean_load(layout: &Layout<'_>, placements: &mut [NodeSet]
     let mut giving = layout.loads.clone();
     let mut taking = layout.loads.clone();
     for (group, replicas) in placements.iter_mut().enumerate().skip(1) {
+        let with_room = room.takers(group, layout.open());
         let best_move_of = |from: usize| {
-            let takers = layout.takers(layout.staying, *replicas, from);
+            let takers = layout.takers(with_room, *replicas, from);
             let to = takers.iter().max_by_key(|node| Reverse(taking.of_node(*node)))?;
             let high = giving.of_node(from);
             let low = taking.of_node(to);
             let is_needed = high > low + 1 && (high > most || low < least);
             is_needed.then(|| (high - low, to, from))
         };
-        let Some((_, to, from)) = replicas.iter().filter_map(best_move_of).max() else { continue };
+        let Some((_, to, from)) = (*replicas - layout.lost).iter().filter_map(best_move_of).max() else { continue };
 
         *replicas = replicas.without(from).with(to);
         giving.remove(group, NodeSet::EMPTY.with(from));
         taking.add(group, NodeSet::EMPTY.with(to));
+        room.take(group, NodeSet::EMPTY.with(to));
     }
 }

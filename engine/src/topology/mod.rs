@@ -19,9 +19,11 @@
 //! This module proposes nothing, and only `file.rs` does I/O. It knows a group's actual members only from reports.
 //! Slots never move between groups: `slots::group_of_key` and the number of groups determine the mapping.
 
+mod absences;
 mod at_rest;
 mod bundles;
 mod changes;
+mod check;
 mod controller;
 mod document;
 mod even;
@@ -36,14 +38,18 @@ mod planner;
 mod reports;
 mod resharding;
 mod ring;
+mod room;
 mod rules_of_placement;
 mod transfers;
 mod valid;
 mod zones;
 
+pub(crate) use absences::{Absences, Observation};
 pub use changes::ChangeError;
+pub(crate) use check::check_change;
 pub use controller::{ControllerPlan, PlanBounds, plan};
 pub(crate) use controller::{outlook, plan_around, unrest};
+pub(crate) use document::FORMAT_4_SINCE;
 pub use document::FORMAT_MAX;
 pub(crate) use reports::LeaderRules;
 pub use reports::{GroupReport, LiveNode};
@@ -64,8 +70,8 @@ use ringraft_raft::{GroupId, Membership, NodeId};
 /// The group that keeps the topology. Every node is a member of it.
 pub const CONTROL_GROUP: GroupId = GroupId(0);
 
-/// Maximum number of voters in group 0. All other nodes are its learners.
-pub const CONTROL_VOTERS_MAX: usize = 5;
+/// The number of voters in group 0, unless the replication factor is higher. All other nodes are its learners.
+pub const CONTROL_VOTERS: usize = 5;
 
 /// Epoch of the topology that a cluster is made with.
 pub const FIRST_EPOCH: u64 = 1;
@@ -120,6 +126,8 @@ pub struct Topology {
     next_shards: Option<u16>,
     /// The zones of the nodes that have one; see `zones.rs`.
     zones: BTreeMap<NodeId, String>,
+    /// The nodes that have last reported that they are drained, sorted. A node that is down cannot say so itself.
+    drained: Vec<NodeId>,
 }
 
 impl Topology {
@@ -155,10 +163,13 @@ impl Topology {
             placements: Vec::new(),
             next_shards: None,
             zones: BTreeMap::new(),
+            drained: Vec::new(),
         };
         topology.validate_settings(groups as usize)?;
         topology.validate_nodes()?;
-        topology.placements = topology.placements_of_ring(groups);
+
+        // Founders of every release must compute the same members. So group 0 gets further voters only by a move.
+        topology.placements = topology.placements_of_ring(groups, CONTROL_VOTERS);
         topology.validate()?;
         Ok(topology)
     }
@@ -186,6 +197,20 @@ impl Topology {
     #[must_use]
     pub fn replication_factor(&self) -> u32 {
         self.replication_factor
+    }
+
+    /// The voters that a group has when there are enough nodes. Group 0 has no fewer than any other, or it would be the
+    /// first to stop.
+    #[must_use]
+    pub fn voters_max(&self, group: GroupId) -> usize {
+        let factor = self.replication_factor as usize;
+        if group == CONTROL_GROUP { factor.max(CONTROL_VOTERS) } else { factor }
+    }
+
+    /// Whether the node has last reported that it is drained.
+    #[must_use]
+    pub fn is_drained(&self, node: NodeId) -> bool {
+        self.drained.contains(&node)
     }
 
     /// The nodes, sorted by id.
@@ -247,7 +272,7 @@ impl Topology {
     }
 
     /// The hash ring's placement of each group on the nodes that are not leaving.
-    fn placements_of_ring(&self, groups: u32) -> Vec<Vec<NodeId>> {
+    fn placements_of_ring(&self, groups: u32, control_voters: usize) -> Vec<Vec<NodeId>> {
         let mut seats: Vec<(u64, NodeId)> = self.placeable().map(|node| (node.seat, node.id)).collect();
         seats.sort_unstable();
         let ring = Ring::new(seats.iter().map(|(seat, _)| *seat));
@@ -256,7 +281,7 @@ impl Topology {
             replicas.sort_unstable();
             replicas
         };
-        let control = ring.first(CONTROL_GROUP, CONTROL_VOTERS_MAX);
+        let control = ring.first(CONTROL_GROUP, control_voters);
         let data = ring.place(groups, self.replication_factor as usize);
         std::iter::once(control).chain(data).map(in_nodes).collect()
     }

@@ -59,6 +59,8 @@ pub(super) struct ControllerView<'a> {
     pub(super) topology: &'a Topology,
     /// The report of each group; `None` if there is no current one.
     reports: Vec<Option<&'a GroupReport>>,
+    /// The same, but also if the group has not acted on this topology yet.
+    latest_reports: Vec<Option<&'a GroupReport>>,
     /// Whether each group is settled.
     settled: Vec<bool>,
     /// The leader priority of each node that is alive.
@@ -73,18 +75,13 @@ impl<'a> ControllerView<'a> {
         alive: &'a [LiveNode],
         rules: &'a LeaderRules,
     ) -> Self {
-        let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
-        for report in reports.iter().filter(|report| report.epoch == topology.epoch) {
-            let Some(slot) = known.get_mut(report.group.0 as usize) else { continue };
-            if slot.is_none_or(|before| before.term < report.term) {
-                *slot = Some(report);
-            }
-        }
+        let known = by_group(topology, reports.iter().filter(|report| report.epoch == topology.epoch));
+        let latest_reports = by_group(topology, reports.iter());
 
         let is_settled = |report: &Option<&GroupReport>| report.is_some_and(|report| report.matches_target(topology));
         let settled = known.iter().map(is_settled).collect();
         let alive = alive.iter().map(|live| (live.node, live.leader_priority)).collect();
-        Self { topology, reports: known, settled, alive, rules }
+        Self { topology, reports: known, latest_reports, settled, alive, rules }
     }
 
     pub(super) fn groups(&self) -> impl Iterator<Item = GroupId> + use<> {
@@ -93,6 +90,11 @@ impl<'a> ControllerView<'a> {
 
     pub(super) fn report(&self, group: GroupId) -> Option<&'a GroupReport> {
         self.reports[group.0 as usize]
+    }
+
+    /// The report of a group, whichever topology it has acted on. Its members may be about to change.
+    pub(super) fn latest_report(&self, group: GroupId) -> Option<&'a GroupReport> {
+        self.latest_reports[group.0 as usize]
     }
 
     pub(super) fn is_pinned(&self, report: &GroupReport) -> bool {
@@ -144,4 +146,16 @@ impl<'a> ControllerView<'a> {
     pub(super) fn is_draining(&self, group: GroupId) -> bool {
         self.topology.replicas(group).iter().any(|node| self.is_leaving(*node))
     }
+}
+
+/// For each group, the report with the highest term.
+fn by_group<'a>(topology: &Topology, reports: impl Iterator<Item = &'a GroupReport>) -> Vec<Option<&'a GroupReport>> {
+    let mut known: Vec<Option<&GroupReport>> = vec![None; topology.placements.len()];
+    for report in reports {
+        let Some(slot) = known.get_mut(report.group.0 as usize) else { continue };
+        if slot.is_none_or(|before| before.term < report.term) {
+            *slot = Some(report);
+        }
+    }
+    known
 }

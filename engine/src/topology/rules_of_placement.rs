@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::status_report::AbsenceReport;
+use ringraft_net::wire::Size;
 use ringraft_raft::NodeId;
+
+use super::Absences;
 
 /// How the groups are spread over the nodes: the values of the setting `placement`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Placement {
     /// By the hash ring, or by the zones if the nodes have any. That bounds the groups of a node, but not of a core.
-    #[default]
     Ring,
     /// Each shard's groups are spread evenly over the nodes.
+    #[default]
     Even,
 }
 
@@ -26,25 +30,31 @@ impl Placement {
     }
 }
 
-/// What limits the moves that only improve the balance.
-#[derive(Clone, Debug)]
+/// What limits the moves.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct PlacementRules {
     /// The setting of all running nodes. `None` while they disagree, or one may not have reported yet.
     pub(crate) placement: Option<Placement>,
-    /// How many more groups fit into the memory and the disk of each node, beside those that it holds now. Groups that
-    /// are on their way to it are not deducted. A node that is not listed has no known limit.
-    pub(crate) room: BTreeMap<NodeId, usize>,
+    /// What each node may take beside the groups that it holds now. Groups that are on their way to it are not deducted.
+    /// A node that is not listed has no known limit.
+    pub(crate) room: BTreeMap<NodeId, Size>,
+    /// By group. One that is not listed counts as empty.
+    pub(crate) sizes: Vec<Size>,
+    pub(crate) absences: Absences,
+    /// The nodes that an operator has drained.
+    pub(crate) drained: Vec<NodeId>,
+    /// Some member may run a release that reads no topology of format 4.
+    pub(crate) has_older_member: bool,
 }
 
 impl PlacementRules {
     /// The rules of nodes that agree on this placement, and have room for everything.
     pub(crate) fn agreed(placement: Placement) -> Self {
-        Self { placement: Some(placement), room: BTreeMap::new() }
+        Self { placement: Some(placement), ..Self::default() }
     }
 
-    /// The nodes that have no room for another group.
-    pub(crate) fn short(&self) -> Vec<NodeId> {
-        self.room.iter().filter(|(_, groups)| **groups == 0).map(|(node, _)| *node).collect()
+    pub(super) fn is_ring(&self) -> bool {
+        self.placement == Some(Placement::Ring)
     }
 }
 
@@ -61,6 +71,8 @@ pub(crate) struct Outlook {
     pub(crate) groups_held_back: u32,
     /// See [`PlacementRules::placement`].
     pub(crate) placement: Option<Placement>,
-    /// See [`PlacementRules::short`].
+    /// The nodes that have no room for the largest group.
     pub(crate) short: Vec<NodeId>,
+    /// The nodes that are not steady.
+    pub(crate) absences: Vec<AbsenceReport>,
 }

@@ -9,7 +9,7 @@ use ringraft_net::slots::SLOTS;
 use ringraft_net::wire::{ZONE_BYTES_MAX, is_zone};
 use ringraft_raft::{GroupId, NodeId};
 
-use super::{CONTROL_GROUP, CONTROL_VOTERS_MAX, NodeRecord, Topology};
+use super::{CONTROL_VOTERS, NodeRecord, Topology};
 use crate::address::Address;
 
 /// Highest id of a new node. JavaScript and others parse JSON numbers as floating point, and would round a higher id to
@@ -123,6 +123,9 @@ impl Topology {
         demand(self.zones.iter().all(|(node, zone)| self.node(*node).is_some() && is_zone(zone)), || {
             String::from("a zone has no valid name, or belongs to no node")
         })?;
+        demand(is_ascending(&self.drained) && self.drained.iter().all(|node| self.node(*node).is_some()), || {
+            String::from("the drained nodes are not ascending, or one of them does not exist")
+        })?;
         for (group, replicas) in (0..).map(GroupId).zip(&self.placements) {
             self.validate_placement(group, replicas)?;
         }
@@ -200,7 +203,7 @@ impl Topology {
     }
 
     fn validate_placement(&self, group: GroupId, replicas: &[NodeId]) -> Result<(), TopologyError> {
-        bound(format!("group {}: replicas", group.0), replicas.len() as u64, 1, self.replicas_max(group) as u64)?;
+        bound(format!("group {}: replicas", group.0), replicas.len() as u64, 1, self.replicas_max() as u64)?;
         demand(is_ascending(replicas), || {
             format!("group {}: a replica is named twice, or they are not in the order of their ids", group.0)
         })?;
@@ -213,10 +216,9 @@ impl Topology {
         }
     }
 
-    fn replicas_max(&self, group: GroupId) -> usize {
-        // After the factor was lowered, a group keeps the replicas of an earlier factor until it has moved.
-        let of_any_factor = self.replication_factor.max(REPLICATION_FACTOR_MAX) as usize;
-        if group == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { of_any_factor }
+    /// After the factor was lowered, a group keeps the replicas of an earlier factor until it has moved.
+    pub(super) fn replicas_max(&self) -> usize {
+        self.replication_factor.max(REPLICATION_FACTOR_MAX) as usize
     }
 
     /// An upper bound on the length of the encoded topology, whatever the controller does with these nodes.
@@ -227,7 +229,7 @@ impl Topology {
         // that extra byte stands for the comma in JSON.
         let last = self.nodes.last().map_or(NUMBER_BYTES, |node| node.id.to_string().len());
         let largest = self.largest_placement().max(self.replication_factor as usize);
-        let replicas = self.nodes.len().min(largest.max(CONTROL_VOTERS_MAX));
+        let replicas = self.nodes.len().min(largest.max(CONTROL_VOTERS));
         let zones = self.zones.len() * (NUMBER_BYTES + ZONE_BYTES_MAX + 5);
         HEAD_BYTES + nodes + zones + self.removed.len() * NUMBER_BYTES + self.placements.len() * (3 + replicas * last)
     }

@@ -99,12 +99,12 @@ impl Zones {
         if harmless.is_empty() { free.prefer(self.fatal(replicas, size) | was_fatal) } else { harmless }
     }
 
-    /// The replicas that are the safest to drop: those in fatal zones. The best of them leaves a zone that is not in
-    /// `was_fatal`, and ceases to be fatal without it.
-    pub(super) fn safest_to_drop(&self, replicas: NodeSet, size: usize, was_fatal: NodeSet) -> NodeSet {
+    /// Those of `nodes` whose replica is the safest to drop: one in a fatal zone. The best of them leaves a zone that is not
+    /// in `was_fatal`, and ceases to be fatal without it.
+    pub(super) fn safest_to_drop(&self, nodes: NodeSet, replicas: NodeSet, size: usize, was_fatal: NodeSet) -> NodeSet {
         let fatal = self.fatal(replicas, size);
         let stays_fatal = self.holding_more_than(replicas, replicas_per_zone(size) + 1);
-        replicas.prefer(fatal).prefer(fatal - stays_fatal - was_fatal)
+        nodes.prefer(fatal).prefer(fatal - stays_fatal - was_fatal)
     }
 
     /// Those of `nodes` that can take the replica of `giver`, without a higher risk and without another fatal zone.

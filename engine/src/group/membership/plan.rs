@@ -30,6 +30,8 @@ pub struct Target {
     learners: Vec<NodeId>,
     /// A group with more voters than this has them from before the replication factor was lowered.
     voters_max: usize,
+    /// The nodes that are leaving the cluster.
+    leaving: Vec<NodeId>,
 }
 
 /// The reason why a target is invalid.
@@ -61,7 +63,7 @@ impl Target {
         if voters.len().max(learners.len()) > TARGET_NODES_MAX {
             return Err(TargetError::TooMany);
         }
-        Ok(Self { epoch: FIRST_EPOCH, voters, learners, voters_max: TARGET_NODES_MAX })
+        Ok(Self { epoch: FIRST_EPOCH, voters, learners, voters_max: TARGET_NODES_MAX, leaving: Vec::new() })
     }
 
     /// Sets the epoch of the topology that the target comes from. The default is the first epoch.
@@ -70,9 +72,14 @@ impl Target {
         Self { epoch, ..self }
     }
 
-    /// Sets the replication factor of the topology that the target comes from.
-    pub(crate) fn of_factor(self, factor: u32) -> Self {
-        Self { voters_max: factor as usize, ..self }
+    /// Sets the most voters that the group has with the replication factor of that topology.
+    pub(crate) fn of_factor(self, voters_max: usize) -> Self {
+        Self { voters_max, ..self }
+    }
+
+    /// Sets the nodes that are leaving in that topology.
+    pub(crate) fn releasing(self, leaving: Vec<NodeId>) -> Self {
+        Self { leaving, ..self }
     }
 
     /// The epoch of the topology that the target comes from.
@@ -174,17 +181,17 @@ pub(crate) fn next_step(
     }
 }
 
-/// The joint configuration that drops the absent voters which are not in the target, without waiting for the new voters
-/// to catch up. A new voter that repairs its log needs this step, because it takes no replica until the absent nodes
-/// have answered or were removed.
+/// The joint configuration that drops the absent voters which leave the cluster, without waiting for the new voters to
+/// catch up. A new voter that repairs its log needs this step, because it takes no replica until the absent nodes have
+/// answered or were removed. To drop a node that stays a member would not help the repair.
 pub(crate) fn without_absent(
     membership: &Membership,
     target: &Target,
     is_absent: impl Fn(NodeId) -> bool,
     is_current: impl Fn(NodeId) -> bool,
 ) -> Option<Membership> {
-    let staying: Vec<NodeId> =
-        membership.voters().iter().copied().filter(|node| target.is_voter(*node) || !is_absent(*node)).collect();
+    let goes = |node: NodeId| !target.is_voter(node) && target.leaving.contains(&node) && is_absent(node);
+    let staying: Vec<NodeId> = membership.voters().iter().copied().filter(|node| !goes(*node)).collect();
     let is_possible = staying != membership.voters() && Membership::new(staying.clone()).has_quorum(is_current);
     is_possible.then(|| membership.enter_joint(staying, membership.learners().to_vec()))
 }
@@ -262,8 +269,15 @@ mod tests {
     }
 
     #[test]
-    fn only_an_absent_voter_outside_the_target_goes_first_and_only_if_the_rest_answer() {
-        let (waiting, target) = (members(&[1, 2, 3], &[], &[4]), target(&[1, 2, 4], &[]));
+    fn only_an_absent_voter_that_leaves_goes_first_and_only_if_the_rest_answer() {
+        let (waiting, rebuild) = (members(&[1, 2, 3], &[], &[4]), target(&[1, 2, 4], &[]));
+        assert_eq!(
+            without_absent(&waiting, &rebuild, |node| node.0 == 3, |node| node.0 <= 2),
+            None,
+            "3 stays a member"
+        );
+
+        let target = rebuild.releasing(ids(&[2, 3]));
         let step = |absent: u64, current: u64| {
             without_absent(&waiting, &target, |node| node.0 == absent, |node| node.0 <= current)
         };

@@ -15,9 +15,11 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::condition::Condition;
 use ringraft_net::status_report::PeerNodeReport;
 use ringraft_net::wire::{
-    self, Pins, REPORT_GROUPS_MAX, Report, ReportedGroup, TransferWish, append_placement, append_zone,
+    self, INVENTORY_SINCE, Inventory, Pins, REPORT_GROUPS_MAX, Report, ReportedGroup, Size, TransferWish,
+    append_placement, append_zone,
 };
 use ringraft_raft::{EntryId, GroupId, Membership, NodeId};
 
@@ -52,6 +54,10 @@ pub(in crate::shard) struct Gossip {
     placements: BTreeMap<NodeId, (u64, bool)>,
     /// For each pinned group, the tick at which its leader reported the pin, and that leader.
     pins: BTreeMap<u32, (u64, NodeId)>,
+    /// The condition that each node has reported for all its shards, this one too, and the tick of that report.
+    conditions: BTreeMap<NodeId, (u64, Condition)>,
+    /// The size that a leader has last reported for each group. A group without a leader keeps its size.
+    sizes: BTreeMap<u32, Size>,
     transfer_requests: Vec<(GroupId, NodeId)>,
     /// Topologies that other nodes reported.
     pub(super) topologies: PeerTopologies,
@@ -114,6 +120,7 @@ impl Gossip {
         self.groups.retain(|_, (tick, _)| *tick >= before);
         self.zones.retain(|_, (tick, _)| *tick >= before);
         self.placements.retain(|_, (tick, _)| *tick >= before);
+        self.conditions.retain(|_, (tick, _)| *tick >= before);
         self.pins.retain(|_, (tick, _)| *tick >= before);
         self.topologies.forget(before);
     }
@@ -134,6 +141,7 @@ impl Gossip {
             LedGroup { leader, epoch, view: group.inspect(peers).membership(), behind: group.lagging(peers) }
         });
         board.publish_groups(shard.settings.shard, led.collect(), shard.groups.pinned());
+        board.publish_inventory(shard.settings.shard, inventory_of(shard));
         board.has_new_leader |= has_new_leader;
 
         // The count stands for a rate, so it needs a whole interval.
@@ -163,9 +171,12 @@ impl Gossip {
         if must_report {
             // The placement goes first: a node that reports without one agrees with nobody.
             let is_even = shard.settings.live.places_evenly;
+            let inventory = board.inventory();
             for node in shard.io.peers.nodes().collect::<Vec<_>>() {
                 shard.io.peers.send_frame(node, |out| append_placement(out, is_even));
+                shard.io.peers.send_since(INVENTORY_SINCE, node, |out| inventory.append_frame(out));
             }
+            self.on_inventory(settings.node, inventory, shard);
             self.report(board, settings, &mut shard.io.peers);
         }
     }
@@ -261,6 +272,24 @@ impl Gossip {
         }
     }
 
+    /// Handles the inventory of a node.
+    pub(in crate::shard) fn on_inventory(&mut self, from: NodeId, inventory: Inventory, shard: &ShardPort<'_>) {
+        if shard.settings.shard == 0 && shard.settings.topology.node(from).is_some() {
+            self.conditions.insert(from, (shard.ticks, inventory.condition));
+            self.sizes.extend(inventory.groups.into_iter().filter(|(group, _)| *group < shard.settings.groups));
+        }
+    }
+
+    /// What a node has recently reported to speak against any of its shards.
+    pub(super) fn condition(&self, node: NodeId) -> Option<Condition> {
+        self.conditions.get(&node).map(|(_, condition)| *condition)
+    }
+
+    /// The size of a group; `None` if no leader has told it.
+    pub(super) fn size(&self, group: u32) -> Option<Size> {
+        self.sizes.get(&group).copied()
+    }
+
     /// Whether a node has recently reported the placement `even`; `None` if it has reported none.
     pub(super) fn places_evenly(&self, node: NodeId) -> Option<bool> {
         self.placements.get(&node).map(|(_, is_even)| *is_even)
@@ -324,6 +353,17 @@ impl Gossip {
         };
         self.reports.iter().map(status).collect()
     }
+}
+
+/// The condition of a shard, and the sizes of the groups that it leads.
+fn inventory_of(shard: &ShardPort<'_>) -> Inventory {
+    // A leader that is still applying its log may be far smaller than its group.
+    let leaders = shard.groups.iter().filter(|group| group.has_taken_over());
+    let groups = leaders.map(|group| {
+        let machine = group.state.machine();
+        (group.id().0, Size { memory_bytes: machine.data_bytes(), disk_bytes: machine.snapshot_bytes() })
+    });
+    Inventory { condition: shard.io.peers.table.own_condition, groups: groups.collect() }
 }
 
 /// Validates and converts a leader's report on a group.

@@ -10,15 +10,17 @@
 //! - A write replaces exactly the topology that it was derived from, because it is a compare-and-set.
 //! - An operator's change is confirmed or refused based on the state committed after the request arrived. A ReadIndex
 //!   ensures that a deposed leader never refuses from stale state.
+//! - A change that could hurt is written only after `topology/check.rs` has passed it.
 //! - A node that loses leadership notifies the waiting operators.
 //!
-//! The next leader needs none of this state.
+//! The next leader needs none of this state. It has its own record of the absences, which every node keeps.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ringraft_net::wire::{AdminRefusal, AdminReply, OperationRef, TransferWish, wildcard_problem, zone_doubts};
 use ringraft_raft::{NodeId, ReadContext};
 
+use super::attendance;
 use super::gossip::Gossip;
 use super::leaders::Leaders;
 use super::placing::placement_rules;
@@ -35,8 +37,8 @@ use crate::shard::port::ShardPort;
 use crate::shard::settings::ShardSettings;
 use crate::state_machine::TOPOLOGY_KEY;
 use crate::topology::{
-    Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, LiveNode, Outlook, PlanBounds, Topology, outlook,
-    plan_around, unrest,
+    Absences, Balance, CONTROL_GROUP, ChangeError, GroupReport, LeaderRules, LiveNode, Outlook, PlacementRules,
+    PlanBounds, Topology, check_change, outlook, plan_around, unrest,
 };
 
 /// This many groups may move at once, or one for each shard if that is more. The shards of a node share one pace for
@@ -52,9 +54,9 @@ const WRITE_REPORTS: u64 = 4;
 /// Timeout for an operator's change, in report intervals.
 const CHANGE_REPORTS: u64 = 10;
 
-/// For this many report intervals, a request to end a change of the number of shards waits to see whether a node with a
-/// different number has stopped. Every node is dialed again within that time.
-const DIFFERING_REPORTS: u64 = 2;
+/// For this many report intervals, a request waits if its answer depends on the other nodes. Within that time every node
+/// is dialed again, and reports the sizes that its groups had when the request arrived.
+const LISTENING_REPORTS: u64 = 2;
 
 /// Limit on pending operator changes.
 const CHANGES_MAX: usize = 16;
@@ -103,6 +105,14 @@ struct PendingChange {
     ticks_left: u64,
     /// Whether the change has been proposed.
     is_written: bool,
+    /// Why the check has not passed it.
+    objection: Option<String>,
+}
+
+impl PendingChange {
+    fn has_listened(&self, settings: &ShardSettings) -> bool {
+        self.ticks_left <= settings.reports(CHANGE_REPORTS - LISTENING_REPORTS)
+    }
 }
 
 /// The topology as group 0 stores it, and the pending work of that group's leader.
@@ -117,6 +127,7 @@ pub(in crate::shard) struct Lead {
     /// Whether the cluster was healthy enough to change the number of shards at this leader's last plan. The error says
     /// why not.
     fitness: Option<Result<(), String>>,
+    absences: Absences,
     /// What was left to do at this leader's last plan.
     pub(super) outlook: Option<Outlook>,
     /// The nodes that ran with other shared settings, such as `shards`, at the last attempt to link.
@@ -172,7 +183,8 @@ impl Lead {
             return Handled::Now(AdminReply::Refused { code: AdminRefusal::Pending, message });
         }
         let ticks_left = settings.reports(CHANGE_REPORTS);
-        self.changes.push_back(PendingChange { requester, change, since: None, ticks_left, is_written: false });
+        let pending = PendingChange { requester, change, since: None, ticks_left, is_written: false, objection: None };
+        self.changes.push_back(pending);
         Handled::Later
     }
 
@@ -184,6 +196,11 @@ impl Lead {
         leaders: &Leaders,
         shard: &mut ShardPort<'_>,
     ) {
+        let is_report_due = shard.settings.is_report_due(shard.ticks);
+        if is_report_due {
+            attendance::observe(&mut self.absences, board.known(), gossip, shard);
+        }
+
         let leads = shard.groups.get(CONTROL_GROUP).is_some_and(Group::has_taken_over);
         if !leads || shard.stopping {
             self.write = None;
@@ -204,14 +221,41 @@ impl Lead {
         if self.stored.is_none() {
             return self.write_topology(&topology, shard); // a brand-new cluster
         }
-        let first = self.changes.front().filter(|first| self.stranded_by(first, &topology).is_none());
-        if let Some(next) = first.and_then(|first| first.change.apply(&topology).ok().flatten()) {
-            self.changes.front_mut().into_iter().for_each(|first| first.is_written = true);
+        if let Some(next) = self.admit_first_change(board, gossip, shard) {
             return self.write_topology(&next, shard);
         }
-        if shard.settings.is_report_due(shard.ticks) {
+        if is_report_due {
             self.plan_step(board, gossip, shard);
         }
+    }
+
+    /// The topology to write for the oldest change of an operator, if that may be made now.
+    fn admit_first_change(&mut self, board: &NodeBoard, gossip: &Gossip, shard: &ShardPort<'_>) -> Option<Topology> {
+        let topology = &shard.settings.topology;
+        let first = self.changes.front()?;
+        if first.objection.is_some() || self.stranded_by(first, topology).is_some() {
+            return None;
+        }
+        let next = first.change.apply(topology).ok()??;
+
+        let mut objection = None;
+        if topology.needs_check(&next) {
+            if !first.has_listened(shard.settings) {
+                return None;
+            }
+            let reports = group_reports(board, shard.settings);
+            let working = attendance::working(gossip, shard);
+            let placing = placement_rules(gossip, &self.absences, shard);
+            objection = check_change(topology, &next, &reports, &working, &placing).err();
+        }
+
+        let first = self.changes.front_mut()?;
+        first.objection = objection;
+        if first.objection.is_some() {
+            return None;
+        }
+        first.is_written = true;
+        Some(next)
     }
 
     /// A running node that this change would cut off.
@@ -246,11 +290,14 @@ impl Lead {
             let control = shard.groups.get_mut(CONTROL_GROUP);
             let is_followed = control.is_some_and(|replica| replica.confirm_state(&mut pending.since, seen, shard.io));
             let is_known = is_followed && self.stored.is_some();
-            let has_waited = pending.ticks_left <= shard.settings.reports(CHANGE_REPORTS - DIFFERING_REPORTS);
+            let has_waited = pending.has_listened(shard.settings);
             let reply = match pending.change.apply(&topology) {
                 Ok(None) if is_known => topology_reply(shard.settings),
                 Err(error) if is_known => {
                     AdminReply::Refused { code: AdminRefusal::NotAllowed, message: error.to_string() }
+                }
+                Ok(Some(_)) if is_known && let Some(message) = pending.objection.take() => {
+                    AdminReply::Refused { code: AdminRefusal::NotAllowed, message }
                 }
                 Ok(Some(_)) if has_waited && let Some(node) = self.stranded_by(&pending, &topology) => {
                     let message = format!(
@@ -289,25 +336,22 @@ impl Lead {
         }
     }
 
-    /// Plans and starts the next step toward the wanted placement. New zones are recorded before any group moves.
+    /// Plans and starts the next step toward the wanted placement. What the nodes say of themselves is recorded
+    /// before any group moves.
     fn plan_step(&mut self, board: &mut NodeBoard, gossip: &Gossip, shard: &mut ShardPort<'_>) {
-        let elsewhere = board.known().values().filter(|led| led.leader != shard.settings.node);
-        let reports: Vec<GroupReport> = board.led().chain(elsewhere).filter_map(LedGroup::report).collect();
+        let reports = group_reports(board, shard.settings);
         let table = &shard.io.peers.table;
         let nodes = shard.io.peers.nodes().chain([shard.settings.node]);
         let unfit: Vec<NodeId> = nodes.filter(|node| !table.verdict(*node).may_get_leaders).collect();
         let alive = gossip.alive(shard.ticks, shard.settings);
 
-        // A node whose disk hangs still reports, but a move can rely on it no more than on a dead one. A change of
-        // shards moves nothing, and needs only those reports to end.
-        let mut working = alive.clone();
-        if shard.settings.topology.next_shards().is_none() {
-            working.retain(|live| table.verdict(live.node).may_get_groups);
-        }
+        // A change of shards moves nothing, and needs only the reports to end, also those of a node whose disk hangs.
+        let is_resharding = shard.settings.topology.next_shards().is_some();
+        let working = if is_resharding { alive.clone() } else { attendance::working(gossip, shard) };
 
         let balance = if shard.settings.live.spreads_leaders { Balance::Groups } else { Balance::Shards };
         let rules = LeaderRules { unfit, pins: gossip.pins(board, shard.settings.node) };
-        let placing = placement_rules(gossip, shard);
+        let placing = placement_rules(gossip, &self.absences, shard);
 
         let moves_max = MOVES_MIN.max(shard.settings.shards.into());
         let bounds = PlanBounds { moves_max, transfers_max: TRANSFERS_MAX };
@@ -334,7 +378,7 @@ impl Lead {
         let zoned = topology.with_zones(zones.into_iter()).ok().flatten().filter(|next| has_zones || is_whole(next));
         let unmet = unmet.map(|node| format!("there has been no link to node {} yet", node.0));
         self.fitness = Some(unrest(topology, &reports, &alive).or(unmet).map_or(Ok(()), Err));
-        if let Some(next) = zoned.or(planned.next) {
+        if let Some(next) = zoned.or_else(|| with_drains(topology, &placing)).or(planned.next) {
             self.write_topology(&next, shard);
         }
     }
@@ -354,6 +398,20 @@ impl Lead {
         let ticks_left = shard.settings.reports(WRITE_REPORTS);
         self.write = Some(TopologyWrite { before, ticks_left });
     }
+}
+
+/// The reports of the groups' leaders. This node's own are newer than those that it has sent.
+fn group_reports(board: &NodeBoard, settings: &ShardSettings) -> Vec<GroupReport> {
+    let elsewhere = board.known().values().filter(|led| led.leader != settings.node);
+    board.led().chain(elsewhere).filter_map(LedGroup::report).collect()
+}
+
+/// The topology that records which nodes are drained, if this one does not, and every member could read it.
+fn with_drains(topology: &Topology, placing: &PlacementRules) -> Option<Topology> {
+    if placing.has_older_member {
+        return None;
+    }
+    topology.with_drained(&placing.drained).ok()?
 }
 
 /// Warns of wildcard addresses and of zones that look mistaken, however they came into the cluster.

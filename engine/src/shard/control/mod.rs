@@ -21,12 +21,14 @@
 //! |---|---|
 //! | `lead.rs` | the leader of group 0 decides which groups move, and changes the nodes for operators |
 //! | `gossip.rs`, `leaders.rs` | the reports between nodes, and from them who leads each group |
+//! | `attendance.rs` | which nodes work |
 //! | `placing.rs` | whether the nodes agree on `placement`, and how much room each has |
 //! | `contacts.rs` | whom this shard links to |
 //! | `users.rs` | users and their permissions |
 //!
 //! `Shard::exchange` runs them in order, and `../lifecycle/replicas.rs` creates and drops the replicas.
 
+mod attendance;
 mod contacts;
 mod gossip;
 mod lead;

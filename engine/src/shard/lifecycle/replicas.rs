@@ -96,6 +96,7 @@ impl Replicas {
         shard: &mut ShardPort<'_>,
     ) {
         let (topology, me) = (&shard.settings.topology, shard.settings.node);
+        let leaving: Vec<_> = topology.nodes().iter().filter(|node| !node.is_placeable()).map(|node| node.id).collect();
         for group in shard.groups.ids().filter(|group| !is_lost(*group)) {
             let voters = topology.replicas(group);
             // Every node is a member of group 0, and learns from it that it is one.
@@ -114,10 +115,8 @@ impl Replicas {
                 _ => {}
             }
             if let Ok(target) = Target::new(voters.to_vec(), topology.learners(group)) {
-                // The voters of group 0 do not follow the factor down.
-                let is_data = group != CONTROL_GROUP;
-                let target = if is_data { target.of_factor(topology.replication_factor()) } else { target };
-                shard.groups.set_target(group, target.of_epoch(topology.epoch()));
+                let target = target.of_epoch(topology.epoch()).of_factor(topology.voters_max(group));
+                shard.groups.set_target(group, target.releasing(leaving.clone()));
             }
         }
     }

@@ -8,7 +8,7 @@ use ringraft_net::status_report::{LatencyTotals, OutlookReport, RoomReport, Shar
 
 use crate::metrics::histogram::Histogram;
 use crate::shard::{Shard, scrub};
-use crate::topology::{CONTROL_VOTERS_MAX, NodeState, Outlook, Placement};
+use crate::topology::{CONTROL_VOTERS, FORMAT_4_SINCE, NodeState, Outlook, Placement};
 
 /// Report intervals after a start in which all peers should have dialled a shard again.
 const LINKING_REPORTS: u64 = 5;
@@ -153,7 +153,11 @@ impl Shard {
     pub(super) fn voters_wanted(&self) -> u64 {
         let topology = &self.settings.topology;
         let staying_nodes = topology.nodes().iter().filter(|node| node.is_placeable()).count();
-        staying_nodes.min(topology.replication_factor() as usize).min(CONTROL_VOTERS_MAX) as u64
+        let voters = staying_nodes.min(topology.replication_factor() as usize);
+
+        // Group 0 gets no further voters while a member could not read the topology that has them.
+        let is_capped = !self.io.peers.cluster_protocol.all_understand(FORMAT_4_SINCE);
+        (if is_capped { voters.min(CONTROL_VOTERS) } else { voters }) as u64
     }
 
     /// The peers that have stopped reporting, or whose round trip exceeds the election timeout. No election succeeds
@@ -176,6 +180,7 @@ fn outlook_report(outlook: &Outlook) -> OutlookReport {
         groups_held_back: outlook.groups_held_back,
         placement: outlook.placement.map(|placement| placement.name().to_owned()),
         short_nodes: outlook.short.iter().map(|node| node.0).collect(),
+        absences: outlook.absences.clone(),
     }
 }
 

@@ -14,7 +14,7 @@ use proptest::prelude::*;
 
 use super::{addresses, cluster};
 use crate::topology::{
-    CONTROL_GROUP, CONTROL_VOTERS_MAX, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer,
+    CONTROL_GROUP, CONTROL_VOTERS, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer,
     Topology, plan,
 };
 use ringraft_raft::{GroupId, Membership, NodeId};
@@ -177,7 +177,7 @@ impl World {
             let id = GroupId(slot as u32);
             let (before, after) = (self.topology.replicas(id), next.replicas(id));
             if before != after {
-                let most = if id == CONTROL_GROUP { CONTROL_VOTERS_MAX } else { next.replication_factor() as usize };
+                let most = if id == CONTROL_GROUP { CONTROL_VOTERS } else { next.replication_factor() as usize };
                 assert_eq!(after.len(), most.min(staying), "{id}");
                 assert!(after.iter().all(|node| before.contains(node) || !self.dead.contains(node)), "{id}");
                 let alive = after.iter().filter(|node| !self.dead.contains(node)).count();

@@ -1,6 +1,7 @@
 //! Tests of the topology, and their shared helpers.
 
 mod changes;
+mod check;
 mod controller;
 mod convergence;
 mod document;
@@ -8,6 +9,7 @@ mod even;
 mod leaders;
 mod model;
 mod moves;
+mod rebuild;
 mod resharding;
 mod ring;
 mod transfers;

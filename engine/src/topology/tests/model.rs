@@ -2,14 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_net::wire::Size;
 use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::addresses;
 use crate::topology::controller::next_topology;
 use crate::topology::reports::ControllerView;
 use crate::topology::{
-    GroupReport, LeaderRules, LiveNode, NodeState, Outlook, Placement, PlacementRules, Topology, outlook,
+    GroupReport, LeaderRules, LiveNode, NodeState, Observation, Outlook, Placement, PlacementRules, Topology, outlook,
 };
+
+/// The setting `rebuild_after_ms`, in seconds.
+pub(super) const REBUILD_AFTER_S: u64 = 900;
+
+/// What each group takes, unless a test says otherwise.
+const GROUP: Size = Size { memory_bytes: 100 << 20, disk_bytes: 50 << 20 };
 
 #[derive(Clone, Debug)]
 pub(super) struct Model {
@@ -17,6 +24,8 @@ pub(super) struct Model {
     pub(super) placing: PlacementRules,
     pub(super) moves_max: usize,
     pub(super) dead: Vec<NodeId>,
+    /// The nodes that are alive, but have discarded their logs.
+    pub(super) repairing: Vec<NodeId>,
     /// The nodes that lag in all their groups.
     pub(super) behind: Vec<NodeId>,
     /// The groups whose move has not ended, with the voters that they still have.
@@ -29,9 +38,10 @@ impl Model {
         let founders = (1..=nodes).map(|id| (NodeId(id), addresses(id, shards)));
         Self {
             topology: Topology::initial(founders, groups, shards, factor).expect("a valid cluster"),
-            placing: PlacementRules::agreed(Placement::Even),
+            placing: PlacementRules { sizes: vec![GROUP; groups as usize], ..PlacementRules::agreed(Placement::Even) },
             moves_max: usize::from(shards).max(4),
             dead: Vec::new(),
+            repairing: Vec::new(),
             behind: Vec::new(),
             held_up: BTreeMap::new(),
         }
@@ -47,6 +57,31 @@ impl Model {
 
     pub(super) fn set_factor(&mut self, factor: u32) {
         self.change(self.topology.with_replication_factor(factor).expect("granted"));
+    }
+
+    /// Leaves a node room for this many more groups. It does not shrink when they arrive.
+    pub(super) fn set_room(&mut self, id: u64, groups: u64) {
+        let room = Size { memory_bytes: groups * GROUP.memory_bytes + 1, disk_bytes: groups * GROUP.disk_bytes + 1 };
+        self.placing.room.insert(NodeId(id), room);
+    }
+
+    /// Lets time pass for the absences, but makes no plan.
+    pub(super) fn pass(&mut self, seconds: u64) {
+        let observation = |node| {
+            let is_alive = !self.dead.contains(&node);
+            (node, Observation { serves: is_alive && !self.repairing.contains(&node), takes_replicas: is_alive })
+        };
+        let seen = self.topology.nodes.iter().map(|node| observation(node.id)).collect();
+        for _ in 0..seconds {
+            self.placing.absences.observe(&seen, 1_000, 1_000 * REBUILD_AFTER_S);
+        }
+    }
+
+    /// Kills nodes, and waits until they are lost.
+    pub(super) fn lose(&mut self, nodes: &[u64]) {
+        self.pass(1);
+        self.dead.extend(super::ids(nodes));
+        self.pass(REBUILD_AFTER_S);
     }
 
     /// Gives the nodes these zones, in the order of their ids.
@@ -114,6 +149,14 @@ impl Model {
         }
         self.topology = next;
         moved.len()
+    }
+
+    /// Follows one plan, and ends the held-up moves that it takes back. Returns their number.
+    pub(super) fn take_back(&mut self) -> usize {
+        self.change(self.next());
+        let before = self.held_up.len();
+        self.held_up.retain(|group, voters| self.topology.replicas(*group) != voters);
+        before - self.held_up.len()
     }
 
     /// Follows the plans until there is none. `judge` sees each next topology first, and may take moves back.

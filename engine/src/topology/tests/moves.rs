@@ -1,9 +1,10 @@
 //! Tests which moves begin while nodes are down, lag or have no room, and what the outlook then says.
 
+use ringraft_net::wire::Size;
 use ringraft_raft::{GroupId, NodeId};
 
-use super::ids;
-use super::model::Model;
+use super::model::{Model, REBUILD_AFTER_S};
+use super::{addresses, ids};
 use crate::topology::{CONTROL_GROUP, NodeState, Placement};
 
 /// The groups that move, wait and are held back.
@@ -44,7 +45,7 @@ fn a_node_stays_joining_between_its_moves() {
 #[test]
 fn a_node_without_room_gets_nothing_for_balance_and_becomes_active() {
     let mut model = growing();
-    model.placing.room.insert(NodeId(4), 0);
+    model.set_room(4, 0);
     assert_eq!((model.settle(), counts(&model), model.state(4)), (0, [0, 0, 18], Some(NodeState::Active)));
     model.placing.room.clear();
     assert_eq!(model.settle(), 18);
@@ -53,7 +54,7 @@ fn a_node_without_room_gets_nothing_for_balance_and_becomes_active() {
 #[test]
 fn groups_that_are_on_their_way_count_against_the_room() {
     let mut model = growing();
-    model.placing.room.insert(NodeId(4), 2);
+    model.set_room(4, 2);
     assert_eq!([model.begin(), model.begin()], [2, 0]);
 }
 
@@ -69,25 +70,84 @@ fn moves_to_a_node_that_has_died_delay_no_others() {
 }
 
 #[test]
-fn on_the_ring_a_node_becomes_active_if_moves_to_a_dead_one_block_its_own() {
-    let mut model = growing();
-    model.placing.placement = Some(Placement::Ring);
-    assert_eq!(model.begin(), model.moves_max);
-    model.dead.push(NodeId(4));
-    model.add(5);
-    assert_eq!((model.settle(), model.state(5)), (0, Some(NodeState::Active)));
+fn moves_to_a_node_that_stays_dead_are_taken_back_and_planned_again() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = Model::new(6, 25, 4, 3);
+        model.placing.placement = Some(placement);
+        model.settle();
+        model.set_factor(5);
+        model.moves_max = 99;
+        model.begin();
+
+        // A restart is no reason to give up a copy.
+        model.dead.push(NodeId(6));
+        model.pass(2);
+        assert_eq!(model.take_back(), 0);
+        model.pass(3);
+        assert!(model.take_back() > 0);
+
+        model.held_up.clear();
+        model.settle();
+        assert!(model.topology.placements.iter().all(|replicas| replicas.len() == 5), "{placement:?}");
+    }
 }
 
 #[test]
-fn only_a_few_wanted_moves_wait_for_room_and_a_new_node_takes_the_others() {
-    let mut model = Model::new(4, 25, 4, 3);
+fn a_lower_factor_that_was_to_keep_a_node_that_has_died_is_planned_again() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = Model { moves_max: 99, ..Model::new(5, 25, 4, 5) };
+        model.placing.placement = Some(placement);
+        model.set_factor(3);
+        model.begin();
+
+        model.dead.push(NodeId(2));
+        assert!(model.take_back() > 0);
+        model.held_up.clear();
+        model.settle();
+        assert_eq!((model.loads()[1], model.loads().iter().sum()), (0, 3 * 24), "{placement:?}");
+    }
+}
+
+#[test]
+fn a_replacement_that_does_not_run_yet_keeps_its_groups_until_it_is_lost() {
+    let mut model = Model::new(5, 25, 4, 3);
     model.settle();
-    model.placing.room = (1..=4).map(|id| (NodeId(id), 0)).collect();
-    model.remove(4);
-    assert_eq!([model.begin(), model.begin()], [model.moves_max, 0]);
-    model.add(5);
+    let before = model.topology.clone();
+    model.change(before.replace(NodeId(1), NodeId(6), &addresses(6, 4), 0).unwrap());
+    model.held_up = model.moved(&before).into_iter().map(|group| (group, before.replicas(group).to_vec())).collect();
+    model.dead.push(NodeId(6));
+
+    model.pass(REBUILD_AFTER_S - 1);
+    assert_eq!(model.take_back(), 0);
+    model.pass(1);
+    model.take_back();
     model.settle();
-    assert_eq!(model.loads()[3], 0, "the leaving node is in no target");
+    assert_eq!((model.state(1), model.loads()[4]), (None, 0));
+}
+
+#[test]
+fn no_move_begins_without_room_and_a_new_node_takes_what_waits() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = Model::new(4, 25, 4, 3);
+        model.placing.placement = Some(placement);
+        model.settle();
+        (1..=4).for_each(|id| model.set_room(id, 0));
+        model.remove(4);
+        assert_eq!(model.settle(), 0);
+        model.add(5);
+        model.settle();
+        assert_eq!(model.state(4), None, "{placement:?}");
+    }
+}
+
+#[test]
+fn each_group_counts_with_its_own_size() {
+    let mut model = growing();
+    model.set_room(4, 20);
+    model.placing.sizes[7] = Size { memory_bytes: 1 << 40, disk_bytes: 1 };
+    model.placing.sizes[8] = Size { memory_bytes: 1, disk_bytes: 1 << 40 };
+    assert_eq!(model.settle(), 18);
+    assert!([7, 8].iter().all(|group| !model.topology.replicas(GroupId(*group)).contains(&NodeId(4))));
 }
 
 #[test]
@@ -129,25 +189,33 @@ fn a_lower_factor_drops_the_dead_and_the_lagging_first() {
 }
 
 #[test]
-fn on_the_ring_a_group_shrinks_only_to_nodes_that_are_alive_and_have_caught_up() {
-    let mut model = Model::new(5, 2, 1, 5);
+fn on_the_ring_a_group_shrinks_to_nodes_that_work_and_goes_to_its_place_later() {
+    let mut model = Model::new(5, 25, 4, 5);
     model.placing.placement = Some(Placement::Ring);
     model.set_factor(3);
-    let target = model.next().unwrap().replicas(GroupId(1)).to_vec();
+    let of_ring = model.topology.clone().at_rest(Some(Placement::Ring));
 
-    model.behind = target[..1].to_vec();
-    assert_eq!((model.next(), counts(&model)), (None, [0, 0, 1]));
-    model.dead = std::mem::take(&mut model.behind);
-    assert_eq!((model.next(), counts(&model)), (None, [0, 0, 1]));
+    for (dead, behind) in [(ids(&[3]), Vec::new()), (Vec::new(), ids(&[3]))] {
+        let mut model = Model { dead, behind, ..model.clone() };
+        model.settle_with(|model, next| {
+            let shrinking = model.moved(next).into_iter().filter(|group| model.topology.replicas(*group).len() == 5);
+            shrinking.for_each(|group| assert!(!next.replicas(group).contains(&NodeId(3))));
+        });
+        assert_eq!(model.loads().iter().sum::<usize>(), 3 * 24);
+
+        model.dead.clear();
+        model.settle();
+        assert_eq!(model.topology.placements, of_ring.placements);
+    }
 }
 
 #[test]
-fn group_0_has_as_many_voters_as_the_factor_demands_and_at_most_five() {
+fn group_0_has_no_fewer_voters_than_any_other_group() {
     for placement in [Placement::Ring, Placement::Even] {
         let mut model = Model::new(7, 8, 1, 3);
         model.placing.placement = Some(placement);
         model.set_zones(&["a", "a", "a", "a", "a", "b", "c"]);
-        for (factor, voters) in [(3, 3), (5, 5), (7, 5), (3, 3)] {
+        for (factor, voters) in [(3, 3), (5, 5), (7, 7), (3, 3)] {
             model.set_factor(factor);
             model.settle();
             assert_eq!(model.topology.replicas(CONTROL_GROUP).len(), voters, "factor {factor}");
@@ -156,16 +224,15 @@ fn group_0_has_as_many_voters_as_the_factor_demands_and_at_most_five() {
 }
 
 #[test]
-fn a_node_that_lags_is_relieved_by_a_lower_factor_although_other_groups_wait_for_it() {
-    let mut model = Model::new(5, 25, 4, 5);
-    model.placing.placement = Some(Placement::Ring);
-    model.set_factor(3);
-    let share = model.topology.clone().at_rest(Some(Placement::Ring));
-    model.behind = ids(&[3]);
-    model.settle();
-    for group in (1..25).map(GroupId) {
-        let size = if share.replicas(group).contains(&NodeId(3)) { 5 } else { 3 };
-        assert_eq!(model.topology.replicas(group).len(), size, "group {}", group.0);
+fn group_0_gets_more_than_five_voters_only_when_all_members_can_read_that() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = Model::new(7, 8, 1, 7);
+        model.placing.placement = Some(placement);
+        for (has_older_member, voters, format) in [(true, 5, 1), (false, 7, 4)] {
+            model.placing.has_older_member = has_older_member;
+            model.settle();
+            assert_eq!((model.topology.replicas(CONTROL_GROUP).len(), model.topology.format()), (voters, format));
+        }
     }
 }
 
@@ -179,7 +246,7 @@ fn a_higher_factor_that_is_stuck_can_be_taken_back() {
         model.set_factor(5);
         assert_eq!(model.begin(), model.moves_max);
 
-        model.placing.room.insert(NodeId(5), 0);
+        model.set_room(5, 0);
         model.set_factor(3);
         model.settle();
         assert_eq!(model.topology.placements, before, "{placement:?}");
@@ -191,7 +258,7 @@ fn a_small_node_gets_no_more_groups_of_a_leaving_one_than_it_has_room_for() {
     let mut model = Model::new(5, 25, 4, 3);
     model.settle();
     model.add(6);
-    model.placing.room.insert(NodeId(6), 1);
+    model.set_room(6, 1);
     model.remove(1);
     assert_eq!(model.begin(), model.moves_max);
     assert_eq!(model.loads()[5], 1);

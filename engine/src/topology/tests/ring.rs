@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::{cluster, ids, load_of};
 use crate::topology::ring::Ring;
-use crate::topology::{CONTROL_GROUP, CONTROL_VOTERS_MAX, Topology};
+use crate::topology::{CONTROL_GROUP, CONTROL_VOTERS, Topology};
 use ringraft_raft::{GroupId, NodeId};
 
 fn seats_of(numbers: &BTreeSet<u64>, groups: u32, factor: usize) -> Vec<BTreeSet<u64>> {
@@ -102,7 +102,7 @@ fn group_0_has_five_voters_and_the_rest_learn() {
     for nodes in 1..=12_u64 {
         let topology = cluster(&(1..=nodes).collect::<Vec<_>>(), 4, 3);
         let voters = topology.replicas(CONTROL_GROUP);
-        assert_eq!(voters.len(), CONTROL_VOTERS_MAX.min(nodes as usize));
+        assert_eq!(voters.len(), CONTROL_VOTERS.min(nodes as usize));
         let mut all = [voters, &topology.learners(CONTROL_GROUP)].concat();
         all.sort_unstable();
         assert_eq!(all, (1..=nodes).map(NodeId).collect::<Vec<_>>());

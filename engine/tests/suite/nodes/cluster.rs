@@ -20,6 +20,8 @@ use ringraft_wal::{ValidConfig, WalConfig, WalIdentity};
 pub(crate) const GROUPS: u32 = 8;
 pub(crate) const SHARDS: u16 = 2;
 const REPORT_TICKS: u32 = 10;
+/// The setting `rebuild_after_ms` of the nodes that rebuild, in ticks.
+pub(crate) const REBUILD_TICKS: u32 = 400;
 
 pub(crate) struct Process {
     shards: Vec<TestShard>,
@@ -36,6 +38,8 @@ pub(crate) struct Node {
     /// It stopped because it was removed.
     pub(crate) removed: bool,
     pub(crate) leader_priority: u32,
+    /// Whether the others take over the groups of a node within a test.
+    pub(crate) rebuilds: bool,
     starts: u64,
 }
 
@@ -53,6 +57,8 @@ pub(crate) struct TestCluster {
     pub(crate) asleep: Option<u64>,
     /// A shard that receives nothing from other nodes, although its links stay up.
     pub(crate) deaf: Option<(u64, usize)>,
+    /// Two nodes between which nothing arrives, although their links stay up.
+    pub(crate) parted: Option<[u64; 2]>,
 }
 
 fn wal_config(node: u64, shard: u16) -> ValidConfig {
@@ -86,13 +92,26 @@ fn settings(node: &Node, shard: u16) -> ShardSettings {
     (settings.live.connections_max, settings.live.commit_delay_max_us) = (4, 0);
     (settings.live.disk_stall_ticks, settings.live.digest_ticks) = (50, 5);
     settings.live.catch_up_bytes = 8 << 10;
+    if node.rebuilds {
+        settings.live.rebuild_after_ms = u64::from(REBUILD_TICKS) * settings.consensus.tick_us / 1_000;
+    }
     settings
 }
 
 impl Node {
     fn new(id: u64, initial: Vec<Membership>, kept: Arc<Topology>) -> Self {
         let disks = (0..SHARDS).map(|shard| MemDisk::new(&wal_config(id, shard), 3)).collect();
-        Self { id, process: None, disks, initial, kept, removed: false, leader_priority: 100, starts: 0 }
+        Self {
+            id,
+            process: None,
+            disks,
+            initial,
+            kept,
+            removed: false,
+            leader_priority: 100,
+            rebuilds: false,
+            starts: 0,
+        }
     }
 
     fn start(&mut self) {
@@ -151,6 +170,7 @@ impl TestCluster {
             configuration: (None, Ok(Reloaded::default())),
             asleep: None,
             deaf: None,
+            parted: None,
         };
         cluster.nodes.iter_mut().for_each(Node::start);
         cluster
@@ -295,7 +315,8 @@ impl TestCluster {
         let replied: Vec<_> = std::iter::from_fn(|| machine.next_replied()).collect();
         moved |= !sent.is_empty() || !replied.is_empty();
         for (to, bytes) in sent {
-            let receives = |id| self.asleep != Some(id) && self.deaf != Some((id, number));
+            let is_parted = self.parted.is_some_and(|pair| pair.contains(&from) && pair.contains(&to.0));
+            let receives = |id| self.asleep != Some(id) && self.deaf != Some((id, number)) && !is_parted;
             let target = self.nodes.iter_mut().find(|node| node.id == to.0 && receives(to.0));
             let Some(process) = target.and_then(|node| node.process.as_mut()) else { continue };
             match process.shards[number].shard.peer_bytes(NodeId(from), &bytes) {

@@ -6,10 +6,11 @@ mod backups;
 mod cluster;
 mod disk_queue;
 mod leaders;
+mod lost;
 
 use ringraft_engine::ports::settings::{LiveSettings, SnapshotSettings};
 use ringraft_engine::shard::board::Reloaded;
-use ringraft_engine::topology::{NodeState, Placement, Topology};
+use ringraft_engine::topology::{NodeState, Topology};
 use ringraft_net::wire::{AdminCommand, AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, Request};
 use ringraft_raft::{GroupId, NodeId};
 
@@ -352,17 +353,15 @@ fn a_lower_factor_keeps_no_node_that_has_just_died_in_place_of_a_sound_one() {
 
         cluster.tick(ticks_before);
         cluster.crash(dead);
-        let lowered = cluster.change(&AdminCommand::ReplicationFactor(3).request());
+        cluster.change(&AdminCommand::ReplicationFactor(3).request());
         cluster.tick(300);
 
-        // The groups whose place on the ring has no dead node do not wait for the others.
-        let planned = lowered.at_rest(Some(Placement::Ring));
         for group in 1..GROUPS {
             let leader = cluster.leader(group);
             let members =
                 cluster.node(leader).shard(group as usize % usize::from(SHARDS)).membership(group).unwrap().members;
-            let voters = if planned.replicas(GroupId(group)).contains(&NodeId(dead)) { 5 } else { 3 };
-            assert_eq!(members.voters().len(), voters, "group {group}, after {ticks_before} ticks");
+            let has_moved = members.voters().len() == 3 && !members.contains(NodeId(dead));
+            assert!(has_moved, "group {group}, after {ticks_before} ticks: {members:?}");
         }
     }
 }

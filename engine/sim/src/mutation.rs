@@ -48,6 +48,9 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     // Random plans have too few groups for a shard to be uneven, and seldom a calm time in which nodes disagree.
     ("even-growth", &[Mutant::SpareReplicaCircles, Mutant::OnlyNodesEven]),
     ("even-in-zones", &[Mutant::BalanceBeforeZones]),
+    ("seven-lose-four", &[Mutant::LostNodeKeepsGroups]),
+    ("zone-fails", &[Mutant::RebuildIgnoresZones]),
+    ("death-during-moves", &[Mutant::MoveWaitsForTheDead]),
     ("placements-disagree", &[Mutant::BalanceWithoutAgreement]),
     // Only a few plans in a hundred have one of these as their only fault.
     ("leader-disk-pauses", &[Mutant::LeaderWaitsForOwnDisk]),

@@ -56,6 +56,8 @@ pub(crate) enum OperatorTask {
     Replace,
     /// A machine is destroyed, and the operator replaces or removes it.
     ReplaceBurnt,
+    /// A machine is destroyed, and the operator does nothing.
+    Sleep,
     /// The cluster gets this replication factor.
     Factor(u32),
 }

@@ -8,7 +8,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use ringraft_engine::limits::Limits;
-use ringraft_engine::ports::settings::{LargeRound, SnapshotSettings};
+use ringraft_engine::ports::settings::{LargeRound, LiveSettings, SnapshotSettings};
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_engine::topology::Topology;
 use ringraft_raft::{Config, NodeId};
@@ -108,6 +108,8 @@ pub(crate) struct RunPlan {
     pub(crate) zones: usize,
     /// The setting `placement` of each node; empty if all have `ring`.
     pub(crate) placements: Vec<PlacementSetting>,
+    /// The setting `rebuild_after_ms` of all nodes.
+    pub(crate) rebuild_after_ms: u64,
     pub(crate) groups: u32,
     pub(crate) tick_us: u64,
     /// Length of each node's tick.
@@ -243,6 +245,7 @@ impl RunPlan {
         }
         growth::draw(&mut plan);
         placement::draw(&mut plan);
+        members::draw_deaths(&mut plan);
         members::draw_older_copies(&mut plan);
         plan
     }
@@ -269,6 +272,7 @@ impl RunPlan {
             resharding_pause_us: None,
             zones: 0,
             placements: Vec::new(),
+            rebuild_after_ms: LiveSettings::default().rebuild_after_ms,
             groups,
             tick_us,
             node_tick_us: vec![tick_us; nodes],

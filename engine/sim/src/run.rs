@@ -3,8 +3,8 @@
 //! ```text
 //!   start --> faults and load --> heal a majority, and then all (liveness.rs) --> lift the limits
 //!         --> all nodes get one number of shards --> load with the handicap alone
-//!         --> load until all have caught up --> calls end --> members settle (settle.rs) --> converge
-//!         --> read everything --> a backup --> watches end --> compare
+//!         --> load until all have caught up --> dead machines are made up for (deaths.rs) --> calls end
+//!         --> members settle (settle.rs) --> converge --> read everything --> a backup --> watches end --> compare
 //! ```
 //!
 //! Invariant: each phase ends within a bounded simulated time, or the run has found a violation of liveness.
@@ -97,6 +97,7 @@ fn phases(world: &mut World, script: &[(u64, FaultAction)]) -> Checked {
     world.finish_resharding()?;
     judge_leaders(world)?;
     catch_up(world)?;
+    world.judge_deaths()?;
     world.clients_active = false;
     end_of_calls(world)?;
     world.settle()?;

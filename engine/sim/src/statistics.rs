@@ -77,6 +77,10 @@ counters! {
     nodes_added;
     /// Nodes that were asked to leave.
     nodes_removed;
+    /// Machines that died, and whose groups the cluster was seen to take over as far as it could.
+    nodes_rebuilt;
+    /// Changes of the nodes or the factor that the cluster refused as harmful.
+    changes_refused;
     /// Requested changes of users.
     users_changed;
     /// Nodes whose machine was destroyed.

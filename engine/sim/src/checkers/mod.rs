@@ -32,6 +32,8 @@
 //! | every node goes by the present users | `users` | every second |
 //! | no zone holds a majority, if the nodes allow that | `zones` | after the faults |
 //! | no move raises a risk from zones; none is for balance while the nodes disagree | `placement` | every new topology |
+//! | no move, and no removal of a working node, goes below the replication factor | `placement` | every new topology |
+//! | a cluster with room makes up for dead machines by itself, in bounded time | `rebuild` | after the faults |
 //! | groups follow the replication factor; with `even`, the cores of a shard hold equally many | `placement` | after the faults |
 //! | no change of members stops a group that served | `changes` | every change |
 //! | the cluster survives as many failures as `status`, `wait` and the metric say | `survival` | every second, after the faults |
@@ -93,6 +95,7 @@ pub(crate) mod pipelines;
 pub(crate) mod placement;
 mod promises;
 mod readiness;
+pub(crate) mod rebuild;
 mod repairs;
 pub(crate) mod scripts;
 pub(crate) mod service;
@@ -112,6 +115,7 @@ pub(crate) mod zones;
 
 use std::borrow::Cow;
 use std::fmt;
+use std::sync::Arc;
 
 use ringraft_engine::ports::views::GroupView;
 use ringraft_engine::shard::Shard;
@@ -198,7 +202,7 @@ pub(crate) struct Checkers {
     pub(crate) readiness: readiness::Readiness,
     commit_rule: commit_rule::CommitRule,
     members: membership::MembershipChecker,
-    pub(crate) moves: placement::Moves,
+    moves: placement::Moves,
     changes: changes::Changes,
     survival: survival::Survival,
     pub(crate) losses: losses::Losses,
@@ -623,6 +627,12 @@ impl Checkers {
     /// The members of a group by its committed entries.
     pub(crate) fn committed_members(&self, group: u32) -> &Membership {
         self.members.at(group, self.archive.last_index(group))
+    }
+
+    /// Judges the topology of a shard, if it is new.
+    pub(crate) fn judge_topology(&mut self, next: &Arc<Topology>, plan: &RunPlan, now_us: u64) -> Checked {
+        let members = |group: u32| self.members.at(group, self.archive.last_index(group));
+        self.moves.check(next, members, plan, &self.chronicle, now_us)
     }
 
     /// Everything that was committed.

@@ -3,23 +3,25 @@
 //! Properties:
 //! - No move raises the risk that a group has from zones.
 //! - No move for balance begins while running nodes disagree on `placement`.
+//! - No group shrinks below the replication factor while enough nodes stay, and no node that works is removed if too few
+//!   would.
 //! - In the end, every group has as many replicas as the replication factor and the nodes allow.
 //! - If all nodes then have the placement `even` and no zones, the cores of a shard differ by at most one replica.
 //!
-//! A *move* gives a group other replicas, as many as before, although none of its nodes leaves. That the moves end is
-//! judged in `world/settle.rs`.
+//! A *move* gives a group other replicas, as many as before, although none of its nodes leaves. A group that gets
+//! its own voters as its target does not move. That the moves end is judged in `world/settle.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ringraft_engine::topology::Topology;
 use ringraft_net::slots;
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::{GroupId, Membership, NodeId};
 
 use super::chronicle::Chronicle;
 use super::{Checked, Violation};
 use crate::node::SimNode;
-use crate::plan::RunPlan;
+use crate::plan::{Fault, RunPlan};
 
 /// Without a fault, a setting reaches its node's shards, the leader of group 0 and the next topology within this time
 /// and [`KNOWN_REPORTS`] report intervals.
@@ -46,8 +48,15 @@ impl Moves {
         self.running_since_us = (0..nodes.len()).filter(runs).map(since).collect();
     }
 
-    /// Judges the topology of a shard, if it is new.
-    pub(crate) fn check(&mut self, next: &Arc<Topology>, plan: &RunPlan, past: &Chronicle, now_us: u64) -> Checked {
+    /// Judges the topology of a shard, if it is new. `members` gives the committed members of a group.
+    pub(super) fn check<'a>(
+        &mut self,
+        next: &Arc<Topology>,
+        members: impl Fn(u32) -> &'a Membership,
+        plan: &RunPlan,
+        past: &Chronicle,
+        now_us: u64,
+    ) -> Checked {
         if next.epoch() <= self.newest.epoch() {
             return Ok(());
         }
@@ -56,20 +65,46 @@ impl Moves {
             return Ok(()); // several steps may add up to what no single one does
         }
 
+        let staying = |topology: &Topology| topology.nodes().iter().filter(|node| node.is_placeable()).count();
+        let stays = |node: &NodeId| next.node(*node).is_some_and(|record| record.is_placeable());
+        let factor = next.replication_factor() as usize;
+        if staying(next) < staying(&before).min(factor)
+            && let Some(node) = self.steady_nodes(plan, past, now_us).find(|node| !stays(&NodeId(*node as u64 + 1)))
+        {
+            let seen = format!("node {} works, and leaves in {next:?}", node + 1);
+            return Err(Violation::new("no removal of a working node goes below the factor", seen));
+        }
+
         for group in (0..next.groups()).map(GroupId) {
             let (from, to) = (before.replicas(group), next.replicas(group));
-            let stays = |node: &NodeId| next.node(*node).is_some_and(|record| record.is_placeable());
-            if from == to || from.len() != to.len() || !from.iter().all(stays) {
+            if from == to || to == members(group.0).voters() || to == members(group.0).outgoing() {
                 continue;
             }
+
             let seen = format!("in epoch {}, group {} moves from {from:?} to {to:?}", next.epoch(), group.0);
+            let is_steady = |node: &NodeId| self.steady_nodes(plan, past, now_us).any(|at| at as u64 + 1 == node.0);
+
+            // A repair may wait until the group has given up a leaving node that does not work.
+            let mut dropped = from.iter().filter(|node| !to.contains(node));
+            let frees_repair = (plan.repairs || plan.weight(Fault::OlderCopy) > 0)
+                && dropped.all(|node| !stays(node) && !is_steady(node));
+            if to.len() < from.len().min(factor).min(staying(next)) && !frees_repair {
+                return Err(Violation::new("no move goes below the factor", seen));
+            }
+            if from.len() != to.len() || !from.iter().all(stays) {
+                continue;
+            }
 
             let (risk_before, risk) = (ZoneRisk::of(from, next), ZoneRisk::of(to, next));
-            if risk.excess > risk_before.excess || !risk.fatal.is_subset(&risk_before.fatal) {
+            if risk.exceeds(&risk_before) {
                 return Err(Violation::new("no move raises the risk from zones", format!("{seen}: {risk:?}")));
             }
 
-            let is_for_balance = risk.excess == risk_before.excess;
+            // A rebuild gives up a node that has not worked for a while.
+            let may_be_rebuild = plan.rebuild_after_ms * 1_000 <= now_us
+                && from.iter().any(|node| !to.contains(node) && !is_steady(node));
+
+            let is_for_balance = risk.excess == risk_before.excess && !may_be_rebuild;
             if is_for_balance && let Some((even, ring)) = self.disagreement(plan, past, now_us) {
                 let seen = format!("{seen}, while node {} has `even` and node {} has `ring`", even + 1, ring + 1);
                 return Err(Violation::new("nothing moves for balance while the nodes disagree", seen));
@@ -78,28 +113,35 @@ impl Moves {
         Ok(())
     }
 
-    /// A node with `even` and one with `ring`, if both have run with their value for so long that the planner of the
-    /// newest topology must have known it.
-    fn disagreement(&self, plan: &RunPlan, past: &Chronicle, now_us: u64) -> Option<(usize, usize)> {
-        let from_us = now_us.checked_sub(KNOWN_US + KNOWN_REPORTS * plan.report_us)?;
-        if past.next_trouble_us(from_us) <= now_us {
-            return None;
-        }
+    /// The members that have run without any hindrance for so long that the planner of the newest topology must have
+    /// known it.
+    fn steady_nodes(&self, plan: &RunPlan, past: &Chronicle, now_us: u64) -> impl Iterator<Item = usize> {
+        let from_us = known_from_us(plan, now_us).filter(|from_us| past.next_trouble_us(*from_us) > now_us);
+        let steady = self.running_since_us.iter().filter(move |(_, since_us)| Some(**since_us) <= from_us);
+        steady.map(|(node, _)| *node)
+    }
 
+    /// A steady node with `even` and one with `ring`, if both have had their value all that time.
+    fn disagreement(&self, plan: &RunPlan, past: &Chronicle, now_us: u64) -> Option<(usize, usize)> {
+        let from_us = known_from_us(plan, now_us)?;
         let with = |is_even: bool| {
-            let steady = self
-                .running_since_us
-                .iter()
-                .filter(|(node, since_us)| **since_us <= from_us && !plan.changes_placement(**node, from_us, now_us));
-            steady.map(|(node, _)| *node).find(|node| plan.places_evenly(*node, now_us) == is_even)
+            let has_value = |node: &usize| {
+                !plan.changes_placement(*node, from_us, now_us) && plan.places_evenly(*node, now_us) == is_even
+            };
+            self.steady_nodes(plan, past, now_us).find(has_value)
         };
         with(true).zip(with(false))
     }
 }
 
+/// What has held since this time is known to the planner of the newest topology.
+fn known_from_us(plan: &RunPlan, now_us: u64) -> Option<u64> {
+    now_us.checked_sub(KNOWN_US + KNOWN_REPORTS * plan.report_us)
+}
+
 /// How some replicas depend on single zones, by the zones that a topology records.
 #[derive(Debug)]
-struct ZoneRisk<'a> {
+pub(super) struct ZoneRisk<'a> {
     /// The zones with several replicas without which the others are no majority.
     fatal: BTreeSet<&'a str>,
     /// The replicas that would have to leave these zones.
@@ -107,7 +149,11 @@ struct ZoneRisk<'a> {
 }
 
 impl<'a> ZoneRisk<'a> {
-    fn of(replicas: &[NodeId], topology: &'a Topology) -> Self {
+    pub(super) fn exceeds(&self, before: &Self) -> bool {
+        self.excess > before.excess || !self.fatal.is_subset(&before.fatal)
+    }
+
+    pub(super) fn of(replicas: &[NodeId], topology: &'a Topology) -> Self {
         let allowed = ((replicas.len() - 1) / 2).max(1);
         let count = |zone: &str| replicas.iter().filter(|node| topology.zone(**node) == Some(zone)).count();
         let zones = replicas.iter().filter_map(|node| topology.zone(*node));
@@ -121,6 +167,11 @@ pub(crate) fn check_last(last: &Topology, factor: u32, plan: &RunPlan, now_us: u
     let size = last.nodes().len().min(factor as usize);
     if let Some(group) = (1..last.groups()).find(|group| last.replicas(GroupId(*group)).len() != size) {
         let seen = format!("group {group} should have {size} replicas in {last:?}");
+        return Err(Violation::new("groups follow the replication factor", seen));
+    }
+
+    if last.replicas(GroupId(0)).len() < size {
+        let seen = format!("group 0 has fewer voters than the others in {last:?}");
         return Err(Violation::new("groups follow the replication factor", seen));
     }
 

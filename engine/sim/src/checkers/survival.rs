@@ -96,6 +96,13 @@ impl Checkers {
         }
     }
 
+    /// Notes what the cluster survives just before a machine dies. A metric may have seen that, however briefly it held.
+    pub(crate) fn before_death(&mut self, nodes: &[SimNode], now_us: u64) {
+        if !self.survival.truths.is_empty() {
+            self.note_survival(nodes, now_us);
+        }
+    }
+
     fn note_survival(&mut self, nodes: &[SimNode], now_us: u64) -> (Option<u32>, u32) {
         self.survival.observe(nodes, now_us);
         let (survived, group) = self.failures_survived(nodes, now_us);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ringraft_engine::topology::{CONTROL_VOTERS_MAX, Topology};
+use ringraft_engine::topology::Topology;
 use ringraft_raft::{GroupId, NodeId};
 
 use crate::plan::RunPlan;
@@ -16,7 +16,7 @@ pub(crate) fn why_unsafe(plan: &RunPlan, topology: &Topology) -> Option<String> 
     // the first.
     let can_be_safe = |group: &u32| {
         let factor = topology.replication_factor() as usize;
-        let wanted = if *group == 0 { factor.clamp(3, CONTROL_VOTERS_MAX) } else { factor };
+        let wanted = if *group == 0 { factor.max(3) } else { factor };
         let size = wanted.min(topology.nodes().len());
         let nodes_in = |zone: &String| topology.nodes().iter().filter(|node| zone_of(node.id) == *zone).count();
         zones.iter().map(|zone| nodes_in(zone).min((size - 1) / 2)).sum::<usize>() >= size

@@ -4,6 +4,7 @@
 //! these seeds the nemesis draws no damage, wipe, dead disk or permanent stall. Instead, the operator destroys a
 //! machine and replaces it. The next machine is destroyed only after the cluster has removed the previous one. So every
 //! configuration in use loses at most one of its three or more voters.
+//! In some plans machines also die while the operator sleeps, each once no group relies on the previous one.
 //! This part draws last and from its own stream, so it does not affect the other seeds.
 
 use super::{Fault, RunPlan, SECOND_US};
@@ -22,6 +23,8 @@ pub(crate) struct MembershipChurn {
     pub(crate) ambush_per_million: u32,
     /// The operator also changes the replication factor, but never below `floor`.
     pub(crate) changes_factor: bool,
+    /// Machines die for good, and the operator does nothing about them until the cluster has helped itself.
+    pub(crate) has_deaths: bool,
 }
 
 /// Replicas per group, once there are enough nodes.
@@ -32,7 +35,14 @@ const LOSING: [Fault; 4] = [Fault::Damage, Fault::Wipe, Fault::DeadDisk, Fault::
 impl MembershipChurn {
     /// Only a script triggers changes.
     pub(crate) fn scripted() -> Self {
-        Self { pause_us: u64::MAX, floor: 1, jobs: [0; 4], ambush_per_million: 0, changes_factor: false }
+        Self {
+            pause_us: u64::MAX,
+            floor: 1,
+            jobs: [0; 4],
+            ambush_per_million: 0,
+            changes_factor: false,
+            has_deaths: false,
+        }
     }
 }
 
@@ -55,6 +65,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
         ],
         ambush_per_million: *random.pick(&[0, 100_000, 400_000]),
         changes_factor: false, // drawn in `placement.rs`
+        has_deaths: false,
     });
     plan.groups = random.between(u64::from(plan.shards).max(2), 5) as u32;
     plan.report_us = *random.pick(&[SECOND_US / 4, SECOND_US / 2, SECOND_US]);
@@ -68,13 +79,25 @@ pub(super) fn draw(plan: &mut RunPlan) {
     plan.faults_until_us += random.between(10 * SECOND_US, 30 * SECOND_US);
 }
 
+/// Lets nodes be lost within seconds in half of the plans with membership changes, so that rebuilds meet all other faults.
+///
+/// A repair and a change of shards need every member, so only in the other plans do machines die unnoticed.
+pub(super) fn draw_deaths(plan: &mut RunPlan) {
+    let random = &mut Random::stream(plan.seed, "deaths");
+    let Some(members) = plan.members.as_mut().filter(|_| random.chance(500_000)) else { return };
+    plan.rebuild_after_ms = random.between(1_000, 6_000);
+
+    let needs_all = plan.repairs || plan.resharding_pause_us.is_some();
+    members.has_deaths = members.floor >= 3 && !needs_all && random.chance(700_000);
+}
+
 /// Puts nodes back to older copies in most of the plans in which that is the only way to lose data.
 ///
 /// An older copy must hear from every other node, so none may be lost for good. A change of shards begins new logs, of
 /// which the peers remember nothing.
 pub(super) fn draw_older_copies(plan: &mut RunPlan) {
     let keeps_three_copies = plan.founders >= 3 && plan.members.as_ref().is_none_or(|members| members.floor >= 3);
-    let burns = plan.members.as_ref().is_some_and(|members| members.jobs[3] > 0);
+    let burns = plan.members.as_ref().is_some_and(|members| members.jobs[3] > 0 || members.has_deaths);
     let loses_data = burns || plan.repairs || LOSING.into_iter().any(|fault| plan.weight(fault) > 0);
     let has_faults = plan.faults.iter().any(|weight| *weight > 0);
 

@@ -9,9 +9,9 @@ mod plans;
 use self::plans::{
     busy, changes_of_shards, evenly_in_zones, evenly_placed, far_follower, five, idle_with_spares, leased,
     one_wrong_clock, outgrown_for_long, quiet_with_spares, shards_on_a_full_volume, short_of_memory, single, skewed,
-    slow_reads, small_cache, snapshots_under_load, starved_with_spares, three, watched, with_backups, with_handicap,
-    with_large_values, with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares, with_tenant,
-    without_snapshots, wrong_clocks,
+    slow_reads, small_cache, snapshots_under_load, starved_with_spares, three, unattended, watched, with_backups,
+    with_handicap, with_large_values, with_locks, with_many_spares, with_one_ring_node, with_scripts, with_spares,
+    with_tenant, without_snapshots, wrong_clocks,
 };
 use crate::checkers::Violation;
 use crate::checkers::excused::Excused;
@@ -65,6 +65,16 @@ fn again(from_us: u64, gap_us: u64, count: u64, action: FaultAction) -> Vec<(u64
 
 const fn at(seconds: u64, action: FaultAction) -> (u64, FaultAction) {
     (seconds * SECOND_US, action)
+}
+
+/// Of six nodes in three zones, those of the first zone lose power.
+fn zone_fails() -> Vec<(u64, FaultAction)> {
+    let crash = |node| FaultAction::Crash {
+        target: FaultTarget::Node(node),
+        ending: ProcessEnding::PowerLost,
+        down_us: 10 * SECOND_US,
+    };
+    vec![at(14, crash(0)), at(14, crash(3))]
 }
 
 fn pause_leader_replay_old_acks() -> Vec<(u64, FaultAction)> {
@@ -430,6 +440,27 @@ pub const SCENARIOS: &[Scenario] = &[
         evenly_placed,
         raise_and_lower_the_factor,
         "the replication factor goes up and down while everybody loses power",
+    ),
+    scenario(
+        "seven-lose-four",
+        80,
+        |seed| unattended(seed, 7),
+        || vec![at(4, FaultAction::Change(OperatorTask::Sleep))],
+        "machines die for good, one after the other, and nobody acts",
+    ),
+    scenario(
+        "death-during-moves",
+        80,
+        |seed| unattended(seed, 4),
+        || vec![at(4, FaultAction::Change(OperatorTask::Add)), at(6, FaultAction::Change(OperatorTask::Sleep))],
+        "a machine dies for good while groups move to a new node, and nobody acts",
+    ),
+    scenario(
+        "zone-fails",
+        80,
+        |seed| RunPlan { zones: 3, faults_until_us: 28 * SECOND_US, ..unattended(seed, 6) },
+        zone_fails,
+        "both nodes of a zone are away for far longer than rebuild_after_ms",
     ),
     scenario(
         "faults-inside-changes",

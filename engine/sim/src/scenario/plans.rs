@@ -1,7 +1,9 @@
 //! The clusters and loads on which the scenarios run.
 
 use super::{MILLISECOND_US, SECOND_US};
-use crate::plan::{Calendar, FarNode, Handicap, Handicapped, PlacementSetting, RunPlan, Shortage, Tenancy};
+use crate::plan::{
+    Calendar, FarNode, Handicap, Handicapped, MembershipChurn, PlacementSetting, RunPlan, Shortage, Tenancy,
+};
 use crate::random::Random;
 
 pub(super) fn three(seed: u64) -> RunPlan {
@@ -82,6 +84,15 @@ pub(super) fn with_one_ring_node(seed: u64) -> RunPlan {
     let mut plan = evenly_placed(seed);
     plan.placements[seed as usize % plan.founders] =
         PlacementSetting { is_even: false, changes_us: vec![20 * SECOND_US] };
+    plan
+}
+
+/// A cluster with three replicas on these nodes and one that may join, whose operator sleeps through deaths.
+pub(super) fn unattended(seed: u64, nodes: usize) -> RunPlan {
+    let mut plan = RunPlan::calm(seed, nodes, 2, 8).with_spares(1);
+    plan.placements = vec![PlacementSetting { is_even: true, changes_us: Vec::new() }; plan.nodes];
+    plan.rebuild_after_ms = 3_000;
+    plan.members = Some(MembershipChurn { has_deaths: true, floor: 3, ..MembershipChurn::scripted() });
     plan
 }
 

@@ -15,6 +15,7 @@ mod carry;
 mod client;
 mod commands;
 mod damage;
+mod deaths;
 mod faults;
 mod founders;
 mod handicap;

@@ -7,11 +7,12 @@
 //! ```text
 //!   add, replace:  data directory with some node's topology -> retry until granted -> the new node is started
 //!   remove:        retry until granted -> the node drains, learns that it was removed, and stops
-//!   burnt:         the machine and its disk are gone -> replace or remove
+//!   burnt:         the machine and its disk are gone -> replace or remove; or sleep, and remove it in the end
+//!   refused:       retry; if too few nodes would be left, lower the factor first, as the refusal says
 //! ```
 //!
 //! Invariants: one change is requested at a time. A removed or destroyed node never returns under its id. No machine is
-//! destroyed before the cluster has removed the previous one (`plan/members.rs`).
+//! destroyed while the cluster relies on the previous one (`plan/members.rs`).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -79,6 +80,8 @@ pub(crate) struct Operator {
     job: Option<Job>,
     /// A job that waits for the end of a change of the number of shards, of which the operator did not know.
     postponed: Option<Job>,
+    /// The jobs that follow the present one at once.
+    next_jobs: Vec<Job>,
     pending: Option<PendingRequest>,
     correlation: u32,
     /// When it next asks for another number of shards, or restarts a node for that.
@@ -94,6 +97,10 @@ const TIMEOUT_US: u64 = 6_000_000;
 const MISLED_PER_MILLION: u32 = 400_000;
 /// The share of its tasks that change the replication factor, in a plan that has such changes.
 const FACTOR_PER_MILLION: u32 = 400_000;
+/// The share of its tasks in which it sleeps through the death of a machine, in a plan that has such deaths.
+const SLEEP_PER_MILLION: u32 = 300_000;
+/// What the refusal of a change says if it would hurt now. The last one asks for a lower factor.
+const HARMS: [&str; 4] = ["lost the majority", "nodes that work", "no room for", "ringraft cluster replicas"];
 /// The minimum interval between the operator's steps.
 const STEP_US: u64 = 150_000;
 
@@ -107,6 +114,7 @@ impl Operator {
             next_task_us: plan.faults_from_us,
             job: None,
             postponed: None,
+            next_jobs: Vec::new(),
             pending: None,
             correlation: 0,
             has_had_break: false,
@@ -121,7 +129,7 @@ impl Operator {
 
     /// Whether no task is in progress or queued.
     pub(crate) fn is_idle(&self) -> bool {
-        self.job.is_none() && self.postponed.is_none() && self.tasks.is_empty()
+        self.job.is_none() && self.postponed.is_none() && self.next_jobs.is_empty() && self.tasks.is_empty()
     }
 
     /// Whether the operator waits for the answer to a request about the number of shards.
@@ -136,6 +144,9 @@ impl Operator {
             return;
         }
         self.next_task_us = now_us + self.random.waiting_us(members.pause_us);
+        if members.has_deaths && self.random.chance(SLEEP_PER_MILLION) {
+            return self.tasks.push_back(OperatorTask::Sleep);
+        }
         if members.changes_factor && self.random.chance(FACTOR_PER_MILLION) {
             let factor = self.random.between(members.floor as u64, FACTOR_MAX.into());
             return self.tasks.push_back(OperatorTask::Factor(factor as u32));
@@ -174,6 +185,9 @@ impl World {
         if self.operator.job.is_none() && !is_resharding {
             self.resume_job()?;
         }
+        if self.operator.job.is_none() && self.operator.postponed.is_none() {
+            self.operator.job = self.operator.next_jobs.pop();
+        }
         if self.operator.job.is_none() && self.operator.postponed.is_none() && !is_resharding {
             if !self.are_faults_over() {
                 self.operator.think(&self.plan, now_us);
@@ -205,21 +219,24 @@ impl World {
     /// Starts a task, if it is allowed.
     fn begin_job(&mut self, task: OperatorTask) -> Checked {
         let Some(newest) = self.newest_topology().map(Arc::clone).filter(|_| self.has_begun()) else { return Ok(()) };
-        let members = self.operator.members.clone();
+        let members = self.living_members();
         let floor = self.plan.members.as_ref().map_or(1, |members| members.floor);
         let new = self.nodes.iter().position(|node| !node.born);
         let may_burn = |node: usize| self.nodes[node].lost.is_none() || newest.removed().contains(&(node as u64 + 1));
-        // A group may have dropped the last destroyed machine before its successor votes.
-        let can_lose_one = |group| {
-            let committed = self.checkers.committed_members(group);
-            committed.members().into_iter().all(|lost| committed.has_quorum(|member| member != lost))
-        };
         let one_burns = task != OperatorTask::ReplaceBurnt
-            || (members.len() >= 3 && (0..self.plan.groups).all(can_lose_one) && (0..self.plan.nodes).all(may_burn));
-        // Removing the newest node moves its replicas back to their former nodes.
-        let newest_goes = task == OperatorTask::Remove && self.operator.random.chance(500_000);
+            || (members.len() >= 3
+                && (0..self.plan.groups).all(|group| self.can_lose_one(group))
+                && (0..self.plan.nodes).all(may_burn));
+        // Removing the newest node moves its replicas back to their former nodes. Its death hits moves that are under way.
+        let newest_goes =
+            matches!(task, OperatorTask::Remove | OperatorTask::Sleep) && self.operator.random.chance(500_000);
         let old = members.last().copied().filter(|_| newest_goes).unwrap_or_else(|| self.somebody(&members));
         let job = match (task, new) {
+            (OperatorTask::Sleep, _) if self.may_lose_machine() => {
+                self.note(format_args!("n{} dies, and nobody acts", old + 1));
+                return self.burn(old);
+            }
+            (OperatorTask::Sleep, _) => None,
             (OperatorTask::Factor(factor), _) => {
                 let is_allowed = factor <= self.operator.factor || factor as usize <= members.len();
                 is_allowed.then_some(Job::Factor { factor })
@@ -246,8 +263,28 @@ impl World {
         Ok(())
     }
 
+    /// The nodes that are meant to stay, and whose machines exist.
+    pub(super) fn living_members(&self) -> Vec<usize> {
+        self.operator.members.iter().copied().filter(|node| !self.nodes[*node].is_burnt()).collect()
+    }
+
+    /// Whether a group survives the loss of any member. It may have dropped the last destroyed machine before its
+    /// successor votes.
+    pub(super) fn can_lose_one(&self, group: u32) -> bool {
+        let committed = self.checkers.committed_members(group);
+        committed.members().into_iter().all(|lost| committed.has_quorum(|member| member != lost))
+    }
+
+    /// Lets the operator remove the machines that have died while it slept. Returns their number.
+    pub(super) fn wake_operator(&mut self) -> u64 {
+        let dead: Vec<usize> =
+            self.operator.members.iter().copied().filter(|node| self.nodes[*node].is_burnt()).collect();
+        self.operator.next_jobs.extend(dead.iter().map(|old| Job::Remove { old: *old }));
+        dead.len() as u64
+    }
+
     /// Picks a member, often the leader of group 0.
-    fn somebody(&mut self, members: &[usize]) -> usize {
+    pub(super) fn somebody(&mut self, members: &[usize]) -> usize {
         let leader = self.control_leader().filter(|leader| members.contains(leader));
         let any = *self.operator.random.pick(members);
         leader.filter(|_| self.operator.random.chance(350_000)).unwrap_or(any)
@@ -277,8 +314,9 @@ impl World {
     }
 
     /// Destroys a machine and its disk.
-    fn burn(&mut self, node: usize) -> Checked {
+    pub(super) fn burn(&mut self, node: usize) -> Checked {
         self.statistics.nodes_burnt += 1;
+        self.checkers.before_death(&self.nodes, self.events.now_us());
         self.end_process(node, ProcessEnding::PowerLost, None)?;
         let sim_node = &mut self.nodes[node];
         sim_node.lost = Some(Lost::Burnt);
@@ -398,7 +436,26 @@ impl World {
                 self.operator.postponed = self.operator.job.take();
                 Ok(())
             }
+            AdminReply::Refused { message, .. } if HARMS.iter().any(|harm| message.contains(harm)) => {
+                self.on_harmful(job, &message);
+                Ok(())
+            }
             other => Err(Violation::new("operators may do what is allowed", format!("{job:?}: {other:?}"))),
+        }
+    }
+
+    /// Handles the refusal of a change that would hurt now. The operator tries again, so a refusal that outlasts its cause
+    /// keeps the changes from ending.
+    fn on_harmful(&mut self, job: Job, message: &str) {
+        self.note(format_args!("operator: refused, {job:?}: {message}"));
+        self.statistics.changes_refused += 1;
+
+        // Only if too few nodes are left for good does it lower the factor.
+        let leaving = if let Job::Remove { old } = job { Some(old) } else { None };
+        let left = self.living_members().into_iter().filter(|node| Some(*node) != leaving).count() as u32;
+        if message.contains(HARMS[3]) && left < self.operator.factor {
+            self.operator.next_jobs.push(job);
+            self.operator.job = Some(Job::Factor { factor: left });
         }
     }
 
@@ -433,6 +490,11 @@ impl World {
         if let Some(new) = new {
             self.operator.members.push(new);
             self.statistics.nodes_added += 1;
+
+            // It has lowered the factor only for lack of nodes.
+            if old.is_none() && self.operator.factor < self.plan.replication_factor {
+                self.operator.tasks.push_front(OperatorTask::Factor(self.operator.factor + 1));
+            }
             if self.nodes[new].state == SimNodeState::Down {
                 let delay_us = self.operator.random.magnitude(1_000, 500_000);
                 self.start_after(new, delay_us);

@@ -33,8 +33,7 @@ impl World {
         let Some(shard) = self.nodes[node].process.as_ref().and_then(|process| process.shard(0)) else {
             return Ok(());
         };
-        let checkers = &mut self.checkers;
-        checkers.moves.check(shard.topology(), &self.plan, &checkers.chronicle, self.events.now_us())
+        self.checkers.judge_topology(shard.topology(), &self.plan, self.events.now_us())
     }
 
     /// Judges the failures that the cluster would promise to survive now.

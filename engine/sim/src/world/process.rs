@@ -313,6 +313,7 @@ impl World {
                 catch_up_bytes: CATCH_UP_BYTES,
                 spreads_leaders: plan.spreads_leaders(),
                 places_evenly: plan.places_evenly(node, self.events.now_us()),
+                rebuild_after_ms: plan.rebuild_after_ms,
                 snapshots: plan.snapshots,
                 ..LiveSettings::default()
             },

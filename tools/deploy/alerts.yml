@@ -22,6 +22,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The loss of one more node may stop groups. `ringraft status` says why. Do not stop another node."
+      - alert: RingraftNodeLost
+        # Only the leader of group 0 counts, and a new one needs a moment.
+        expr: max by (job) (max_over_time(ringraft_nodes_lost[1m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} nodes have been away for longer than rebuild_after_ms. `ringraft status` says who has their groups, and how to remove or replace them."
+      - alert: RingraftCannotRebuild
+        expr: max by (job) (max_over_time(ringraft_replicas_not_rebuilt[1m])) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node can take over {{ $value }} replicas of lost nodes. `ringraft status` says why, and prints the command that replaces them."
       - alert: RingraftNoLeader
         expr: ringraft_groups_without_leader > 0
         for: 15s

@@ -15,7 +15,7 @@ use ringraft_client::tokio::Connector;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
 use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
-use crate::{credentials, greeting};
+use crate::{credentials, greeting, status};
 
 /// Longest wait for a connection or an answer.
 pub const TIMEOUT: Duration = Duration::from_secs(2);
@@ -272,7 +272,24 @@ pub enum Changed {
 /// # Errors
 /// When no leader answers by the deadline.
 pub fn change_nodes(endpoints: &[String], request: &AdminRequest, deadline: Instant) -> Result<Changed> {
-    change(deadline, || welcome(endpoints).and_then(|topology| ask_leader(topology, 0, request, deadline)))
+    let ask = || welcome(endpoints).and_then(|topology| ask_leader(topology, 0, request, deadline));
+    match change(deadline, ask) {
+        // Group 0 cannot say that it has lost its majority, so its members are asked.
+        Err(error)
+            if !error.is::<MayBeMade>()
+                && let Some(message) = lost_majority(endpoints) =>
+        {
+            Ok(Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, message }))
+        }
+        changed => changed,
+    }
+}
+
+/// The sentence with the remedy, if groups have no majority because nodes are down.
+fn lost_majority(endpoints: &[String]) -> Option<String> {
+    let topology = welcome(endpoints).ok()?;
+    let addresses: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
+    status::cluster(&addresses).lost_majority(&topology)
 }
 
 /// Like `change_nodes`, but tries only these addresses of first shards. Use it when the topology's addresses are stale.
@@ -336,7 +353,7 @@ pub fn given_up(error: anyhow::Error, refusal: Option<&str>, may_be_made: bool) 
 /// Polls the topology until a change is complete; returns `false` at the deadline. `log` gets a line for each step.
 ///
 /// # Errors
-/// When no node returns the topology by the deadline.
+/// When no node returns the topology by the deadline, or a removal is taken back meanwhile.
 pub fn wait_for(
     watch: &mut TopologyPoller,
     goals: &[Goal],
@@ -344,9 +361,19 @@ pub fn wait_for(
     mut log: impl FnMut(&str),
 ) -> Result<bool> {
     let mut reported = String::new();
+    let mut leaving = BTreeSet::new();
     loop {
         let (line, is_complete) = match watch.look() {
             Ok(TopologyView { topology, .. }) => {
+                // The first answers may be from before the change, so a node must first have been seen to leave.
+                for node in topology.nodes().iter().filter(|node| goals.contains(&Goal::Removed(node.id.0))) {
+                    if node.is_placeable() {
+                        ensure!(!leaving.contains(&node.id), "the removal of node {} was taken back", node.id.0);
+                    } else {
+                        leaving.insert(node.id);
+                    }
+                }
+
                 let steps: Vec<String> = goals.iter().map(|goal| goal.progress(topology)).collect();
                 let line = format!("epoch {}: {}", topology.epoch(), steps.join("; "));
                 (line, goals.iter().all(|goal| goal.is_reached(topology)))

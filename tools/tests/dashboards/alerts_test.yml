@@ -80,6 +80,28 @@ tests:
               summary: Node a has crashed 7 times in a row. Its log or that of its supervisor says why.
       - { alertname: RingraftNodeKeepsCrashing, eval_time: 22m }
 
+  - name: a lost node is told once, whoever leads group 0, and is critical only if its replicas have no place
+    interval: 1m
+    input_series:
+      - { series: 'ringraft_nodes_lost{job="ringraft", instance="a"}', values: 0x4 1x4 0x10 }
+      - { series: 'ringraft_nodes_lost{job="ringraft", instance="b"}', values: 0x9 1x10 }
+      - { series: 'ringraft_replicas_not_rebuilt{job="ringraft", instance="b"}', values: 0x11 4x8 }
+    alert_rule_test:
+      - { alertname: RingraftNodeLost, eval_time: 3m }
+      - alertname: RingraftNodeLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { job: ringraft, severity: warning }
+            exp_annotations:
+              summary: 1 nodes have been away for longer than rebuild_after_ms. `ringraft status` says who has their groups, and how to remove or replace them.
+      - { alertname: RingraftCannotRebuild, eval_time: 10m }
+      - alertname: RingraftCannotRebuild
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { job: ringraft, severity: critical }
+            exp_annotations:
+              summary: No node can take over 4 replicas of lost nodes. `ringraft status` says why, and prints the command that replaces them.
+
   - name: a cluster that has had no node to spare for long is told, unless it never had one
     interval: 1m
     input_series:

@@ -42,6 +42,7 @@ mod load_targets;
 mod local_cluster;
 mod lock_command;
 mod locks;
+mod lost_nodes;
 mod machines;
 mod many_connections;
 mod many_shards;

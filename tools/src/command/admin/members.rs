@@ -6,11 +6,12 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::AdminRequest;
+use ringraft_raft::NodeId;
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::status;
 use serde_json::{Value, json};
@@ -46,9 +47,13 @@ const REMOVE_EXAMPLES: &str = "\
 Examples:
   ringraft node remove 3 --endpoints 10.0.0.1:7100
   ringraft node remove 3 --dir ./cluster --wait 3600
+  ringraft node remove 3 --undo --endpoints 10.0.0.1:7100
 
 Keep the node running: the cluster first moves its replicas to the other nodes. A node that is gone for good can be \
 removed too. If the node is still joining in place of another one, that one stays.
+
+The cluster refuses if fewer nodes than the replication factor would be left to work, if they have no room for the replicas, \
+or if a group has no majority.
 
 Exit code 1: the cluster refused the change, or the change is not complete yet; then it continues without this \
 command.";
@@ -111,6 +116,9 @@ pub(crate) struct Remove {
     /// Id of the node.
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     node: u64,
+    /// Take back a removal that is not complete yet: the node stays, and gets its share of the groups again.
+    #[arg(long)]
+    undo: bool,
     #[command(flatten)]
     waiting: WaitArgs,
     #[command(flatten)]
@@ -154,7 +162,10 @@ pub(crate) fn run(arguments: &MembersCommand) -> Result<CommandOutcome> {
             let addresses = newcomer.addresses(target)?;
             change(target, waiting, &AdminRequest::AddNode { node: *node, addresses, instance: newcomer.instance })
         }
-        MembersCommand::Remove(Remove { node, waiting, target }) => {
+        MembersCommand::Remove(Remove { node, undo: true, waiting, target }) => {
+            change(target, waiting, &request_to_keep(*node, target)?)
+        }
+        MembersCommand::Remove(Remove { node, undo: false, waiting, target }) => {
             change(target, waiting, &AdminRequest::RemoveNode { node: *node })
         }
         MembersCommand::Replace(Replace { node: old, with, newcomer, waiting, target }) => {
@@ -171,6 +182,19 @@ impl Newcomer {
     fn addresses(&self, target: &ClusterArgs) -> Result<Vec<String>> {
         shard_addresses(&self.address, target.topology()?.shards)
     }
+}
+
+/// The request that takes a removal back. It adds the node again, as the topology has it.
+fn request_to_keep(node: u64, target: &ClusterArgs) -> Result<AdminRequest> {
+    let mut poller = TopologyPoller::new(&target.endpoints()?);
+    let topology = &poller.look()?.topology;
+    ensure!(
+        !topology.removed().contains(&node),
+        "the removal of node {node} is complete, and cannot be taken back: let its machine join as a new node"
+    );
+
+    let record = topology.node(NodeId(node)).with_context(|| format!("there is no node {node}"))?;
+    Ok(AdminRequest::AddNode { node, addresses: record.addresses.clone(), instance: 0 })
 }
 
 fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
@@ -285,6 +309,15 @@ fn report_undone_replacement(topology: &Topology, removed: u64) {
     }
 }
 
+/// Only a node that does not work can be removed below the replication factor. The groups then stay short of copies.
+fn warn_of_too_few_nodes(topology: &Topology) {
+    let nodes = topology.nodes().iter().filter(|node| node.is_placeable()).count();
+    let factor = topology.replication_factor() as usize;
+    if nodes < factor {
+        eprintln!("ringraft: warning: {nodes} node(s) are left for {factor} replicas of each group: add a node");
+    }
+}
+
 /// Asks for a change, and waits until it is complete.
 fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
@@ -301,6 +334,7 @@ fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> R
         && let Ok(view) = watch.look()
     {
         report_undone_replacement(&view.topology, node);
+        warn_of_too_few_nodes(&view.topology);
     }
     let deadline = Instant::now() + Duration::from_secs(waiting.timeout);
     let complete =

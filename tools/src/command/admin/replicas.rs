@@ -1,12 +1,10 @@
 //! `ringraft cluster replicas`: changes the replication factor of a running cluster.
 //!
-//! The cluster records the new number in one step, and moves the groups by itself. This command only checks beforehand
-//! that the nodes can follow (`replicas/obstacles.rs`), and watches afterwards.
+//! The cluster checks that its nodes can follow, records the new number in one step, and moves the groups by itself. This
+//! command only asks, and watches.
 //!
 //! Invariants: a refusal changes nothing. Exit code 0 without `--no-wait` means that every group has the new number of
 //! voters. A retry is safe.
-
-mod obstacles;
 
 use std::collections::BTreeMap;
 use std::thread;
@@ -15,9 +13,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use clap::Args;
 use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_engine::topology::{CONTROL_VOTERS_MAX, REPLICATION_FACTOR_MAX, Topology};
+use ringraft_engine::topology::{REPLICATION_FACTOR_MAX, Topology};
 use ringraft_net::status_report::ReplicaReport;
-use ringraft_net::wire::{AdminCommand, AdminRefusal, AdminReply};
+use ringraft_net::wire::AdminCommand;
 use ringraft_tools::admin::{self, Changed, TopologyPoller};
 use ringraft_tools::resharding;
 use serde_json::json;
@@ -34,7 +32,7 @@ Examples:
 The cluster serves meanwhile, and goes on with the change after any crash. Repeat the command to watch it again. Leave the \
 setting replication_factor as it is, also for new nodes (tools/docs/operate.md, Change the replication factor).
 
-Exit code 1: the change was refused, because the nodes are too few or too old, or lack memory or disk space. Or another \
+Exit code 1: the change was refused, because too few nodes work, they lack memory or disk space, or a group has no majority. Or another \
 command has changed the factor again. Or it is not complete yet; then it continues without this command.";
 
 /// The pause between two polls of the cluster's status.
@@ -72,11 +70,6 @@ struct Progress {
 
 pub(crate) fn run(Replicas { factor, waiting, target }: &Replicas) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
-    let before = TopologyPoller::new(&endpoints).look()?.topology.clone();
-    let report = resharding::report(&mut target.topology()?);
-    if let Some(message) = obstacles::first(&before, *factor, &report) {
-        return Ok(refused(&AdminReply::Refused { code: AdminRefusal::NotAllowed, message }, target.json));
-    }
 
     // Ask even if the topology has the factor already: only the leader of group 0 knows that it is the newest.
     let request = AdminCommand::ReplicationFactor(*factor).request();
@@ -119,11 +112,8 @@ fn doubts(factor: u32) -> Vec<String> {
     let doubt = match factor {
         1 => String::from("with 1 replica, the loss of any disk loses keys"),
         2 => String::from("with 2 replicas, the loss of any node stops groups"),
-        4 => String::from("4 replicas survive the loss of only one node, as 3 do"),
-        3 | 5 => return Vec::new(),
-        _ => format!(
-            "group 0 has at most {CONTROL_VOTERS_MAX} voters, so the cluster survives no more failures than with 5"
-        ),
+        _ if factor % 2 == 1 => return Vec::new(),
+        _ => format!("{factor} replicas survive the loss of no more nodes than {} do", factor - 1),
     };
     vec![doubt]
 }
@@ -212,9 +202,9 @@ fn groups_done(report: &ClusterReport, topology: &Topology, factor: u32) -> u32 
         }
     }
 
-    // Group 0 is on every node. It keeps up to five voters whatever the factor is.
+    // Group 0 is on every node. It keeps up to five voters however low the factor is.
     let has_size = |leader: &ReplicaReport| match leader.group {
-        0 => leader.voters.len() >= size.min(CONTROL_VOTERS_MAX),
+        0 => leader.voters.len() >= size,
         _ => leader.voters.len() == size && leader.target.as_ref().is_some_and(|target| target.voters.len() == size),
     };
     let is_committed =

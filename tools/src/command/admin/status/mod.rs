@@ -220,10 +220,12 @@ fn text(status: &ClusterReport, roster: &Roster, view: View) -> String {
     lines.join("\n")
 }
 
-/// The lines on what keeps groups from moving, and on the failures that the cluster survives.
+/// The lines on the nodes that are away, on what keeps groups from moving, and on the failures that the cluster survives.
 fn prospects(report: &ClusterReport, roster: &Roster) -> impl Iterator<Item = String> {
-    let survival = survival_line(report, &roster.topology(), None);
-    [report.held_moves(), report.placement_disagreement(), survival].into_iter().flatten()
+    let topology = roster.topology();
+    let survival = survival_line(report, &topology, None);
+    let others = [report.lost_majority(&topology), report.held_moves(), report.placement_disagreement(), survival];
+    report.absences().into_iter().chain(others.into_iter().flatten())
 }
 
 /// Prints the warnings that go to standard error in every view.

@@ -6,7 +6,7 @@
 use std::path::Path;
 
 use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_engine::topology::CONTROL_VOTERS_MAX;
+use ringraft_engine::topology::REPLICATION_FACTOR_MAX;
 use ringraft_net::excerpt::shell_word;
 use ringraft_net::wire::Topology;
 
@@ -40,9 +40,9 @@ fn steps_to_survive(
     topology: &Topology,
     directory: Option<&Path>,
 ) -> Option<String> {
-    // Group 0 never has more voters, however many replicas the other groups have.
+    // Five replicas are what a cluster gets by default. More are only suggested to one that has the nodes for them.
     let replicas = 2 * failures + 1;
-    if replicas as usize > CONTROL_VOTERS_MAX {
+    if replicas > REPLICATION_FACTOR_MAX.min(topology.nodes.len().max(5) as u32) {
         return None;
     }
 

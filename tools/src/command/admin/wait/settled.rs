@@ -53,20 +53,22 @@ pub(super) fn wait(target: &ClusterArgs) -> Result<CommandOutcome> {
         if let Some(end) = watch.judge(&poll, began.elapsed()) {
             break (poll, end);
         }
-        lines.show(&poll.reasons, began.elapsed());
+        lines.show(&poll, began.elapsed());
     };
 
-    print_end(poll, end, target.json);
+    let is_said = poll.has_lost_majority && poll.reasons == lines.shown;
+    print_end(poll, end, is_said, target.json);
     Ok(CommandOutcome::of(end == End::Settled))
 }
 
-fn print_end(mut poll: Poll, end: End, as_json: bool) {
+/// `is_said` means that the line before has the reasons, and needs no repeat.
+fn print_end(mut poll: Poll, end: End, is_said: bool, as_json: bool) {
     let is_settled = end == End::Settled;
     if !is_settled && poll.reasons.is_empty() {
         poll.reasons.push(String::from("no group moves now, but it takes a few seconds to be sure that none will"));
     }
 
-    let reasons = poll.reasons.join("; ");
+    let reasons = if is_said { String::from("the nodes are still down") } else { poll.reasons.join("; ") };
     match end {
         _ if as_json => {
             let Poll { is_healthy, reasons, warnings, .. } = &poll;
@@ -98,6 +100,8 @@ struct Poll {
     is_healthy: bool,
     /// The cluster waits for something that only an operator can give.
     is_held_back: bool,
+    /// The only reason is that groups have lost their majority.
+    has_lost_majority: bool,
     progress: Progress,
 }
 
@@ -124,6 +128,7 @@ impl Poll {
             warnings: report.warnings(),
             is_healthy: report.problems(&topology, &before, None).is_empty(),
             is_held_back: report.is_held_back(),
+            has_lost_majority: report.lost_majority(&topology).is_some(),
             progress: Progress {
                 epoch: report.epoch(),
                 answering_shards: report.shards.len(),
@@ -210,14 +215,14 @@ struct ProgressLines {
 }
 
 impl ProgressLines {
-    fn show(&mut self, reasons: &[String], now: Duration) {
+    fn show(&mut self, Poll { reasons, has_lost_majority, .. }: &Poll, now: Duration) {
         // One large group can move for minutes. A person wants a sign of life meanwhile, and a log does not.
-        let is_news = reasons != self.shown && now >= self.shown_at + LINE_GAP_MIN;
-        let is_overdue = self.is_terminal && now >= self.shown_at + LINE_GAP_MAX;
+        let is_news = *reasons != self.shown && now >= self.shown_at + LINE_GAP_MIN;
+        let is_overdue = self.is_terminal && !has_lost_majority && now >= self.shown_at + LINE_GAP_MAX;
 
         if !reasons.is_empty() && (is_news || is_overdue) {
             eprintln!("ringraft: waiting ({} s): {}", now.as_secs(), reasons.join("; "));
-            self.shown = reasons.to_vec();
+            self.shown.clone_from(reasons);
             self.shown_at = now;
         }
     }

@@ -42,10 +42,15 @@ impl SettingInfo {
         self.bounds.contains("host:port")
     }
 
+    /// The words of a list such as `off, accept or require`, with which the allowed values may begin.
+    pub(super) fn words(&self) -> impl Iterator<Item = &'static str> {
+        let alternatives = self.bounds.split(", ").flat_map(|part| part.split(" or "));
+        alternatives.take_while(|word| word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_'))
+    }
+
     /// Whether the value is one of a few words.
     pub(super) fn is_choice(&self) -> bool {
-        self.unit == "text"
-            && self.bounds.split([',', ' ']).next().is_some_and(|first| ["off", "on", "auto", "none"].contains(&first))
+        self.words().next().is_some()
     }
 
     /// The kind of value, for the help.

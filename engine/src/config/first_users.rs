@@ -29,7 +29,7 @@ impl FirstUsers {
 impl SettingText for FirstUsers {
     fn read(text: &str) -> Result<Self, String> {
         let mut roles = BTreeMap::new();
-        if text.trim() == NONE {
+        if text.trim().eq_ignore_ascii_case(NONE) {
             return Ok(Self(Some(roles)));
         }
 

@@ -20,6 +20,7 @@ use crate::exit;
 use crate::host::HostError;
 use crate::identity::promises;
 use crate::shard::{RepairStep, Shard};
+use crate::topology::Topology;
 
 /// The repair of one shard.
 pub(in crate::host) struct HostRepair {
@@ -79,6 +80,10 @@ impl HostRepair {
             _ if keeps_copy => format!(
                 "This log holds acknowledged writes that the other nodes have lost, so copy the data directory. `ringraft repair {}{wal_dir}` says how to discard it",
                 config.data_dir.display()
+            ),
+            // With other nodes, only their answers show whether they have every group. The log is kept until then.
+            _ if is_alone(config) => String::from(
+                "The cluster has no other node to get the data from, so the log is unchanged: restore a backup",
             ),
             (Repair::Auto, None) => {
                 error!(shard = self.shard, damage, "the shard is damaged: it gets its data from the other nodes");
@@ -191,6 +196,12 @@ impl HostRepair {
             "no other node has all of group {group}. {kept}: restore a backup, or see `ringraft recover`"
         )))
     }
+}
+
+/// Whether the cluster has no other node, as far as this one has stored it.
+fn is_alone(config: &ValidNodeConfig) -> bool {
+    let topology = Topology::read_file(&config.data_dir).ok().flatten();
+    topology.map_or(config.peers.0.len(), |known| known.nodes().len()) == 1
 }
 
 /// Where a step moves the log that the shard has open. A repair renames only that log and the damaged one.

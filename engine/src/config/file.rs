@@ -14,6 +14,7 @@ use ringraft_net::text::explained;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Map, Value};
 
+use super::stored::FACTOR;
 use super::{NodeConfig, NodeConfigError, Resolved, SETTINGS, SettingInfo, yaml};
 
 /// Columns of the comments in the file that `ringraft config default` prints.
@@ -139,7 +140,16 @@ const DERIVED: &str = "groups";
 /// A configuration file with every setting at its default, each explained where the format has comments.
 #[must_use]
 pub fn default_file(format: Format) -> String {
-    let (values, required) = (NodeConfig::default().values(), NodeConfig::default().missing());
+    let required = NodeConfig::default().missing();
+
+    // An empty factor is left to the number of founders, or to the data directory.
+    let mut values = NodeConfig::default().values();
+    for (key, value) in &mut values {
+        if *key == FACTOR {
+            value.clear();
+        }
+    }
+
     if format == Format::Json {
         let table: Map<String, Value> = values
             .into_iter()

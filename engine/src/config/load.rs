@@ -35,7 +35,13 @@ impl Resolved {
                     hint: hint(key),
                 }));
             };
-            self.set(info.key, &file::plain_text(value), &origin)?;
+
+            // The default file has the key without a value, because any number would overrule the founders' default.
+            let value = file::plain_text(value);
+            if info.key == stored::FACTOR && value.is_empty() {
+                continue;
+            }
+            self.set(info.key, &value, &origin)?;
         }
         let id = id.or(Some(self.config.id).filter(|id| *id != 0));
         foreign::take_file(self, path, &foreign, id)

@@ -35,6 +35,7 @@ pub use file::{Format, complete_file, default_file};
 pub use first_users::FirstUsers;
 pub use foreign::ForeignFlags;
 pub use resolved::Resolved;
+pub use stored::default_replication_factor;
 pub use valid::ValidNodeConfig;
 pub(crate) use valid::digest_of;
 pub use values::{ClusterId, Collector, Cpus, FlushMethod, LogLevel, Moved, Peers, Ratio, Repair, ServiceName, Switch};
@@ -87,7 +88,8 @@ settings! {
         /// 6 for each shard, and an existing node keeps its number.
         groups: u32 = 6, 1..=16_384, "groups", "RINGRAFT_GROUPS", shared;
         /// Number of replicas of each group, if the cluster has that many nodes. Group 0, which stores the cluster's
-        /// topology, has up to five. If you leave it out, an existing node keeps its number.
+        /// topology, has up to five, or this number if it is higher. If you leave it out, or empty in a file, a new
+        /// cluster gets 3, or 5 if peers names five nodes or more, and an existing node keeps its number.
         replication_factor: u32 = 3, 1..=9, "replicas", "RINGRAFT_REPLICATION_FACTOR", shared;
         /// Number of shards of every node, one CPU core each. `ringraft node shards` changes it for an existing
         /// cluster; from then on, the node uses the number in its data directory.
@@ -323,8 +325,9 @@ settings! {
         /// CPU, unless fdatasync is clearly faster.
         flush_method: FlushMethod = "auto", "auto, fdatasync or dsync", "RINGRAFT_FLUSH_METHOD", own;
         /// What a node does if it finds a damaged log at startup. off: it stops with exit code 65, and waits for
-        /// `ringraft repair`. auto: the shard discards the log, and gets its data from the other nodes.
-        repair: Repair = "off", "off or auto", "RINGRAFT_REPAIR", own;
+        /// `ringraft repair`. auto: the shard gets its data from the other nodes, and then discards the log. If they
+        /// lack a group, it keeps the log and stops with exit code 65.
+        repair: Repair = "auto", "off or auto", "RINGRAFT_REPAIR", own;
         /// CPU core of each shard. none: the kernel decides.
         cpus: Cpus = "none", "none, or one core number per shard: 0,1 and so on", "RINGRAFT_CPUS", own;
         /// How much the node logs to standard error.
@@ -336,7 +339,7 @@ settings! {
         /// How groups are spread over the nodes. ring: by a hash ring, or by the zones. even: the groups of each shard
         /// are spread evenly, so that more nodes relieve the busiest core and the fullest node. Groups move for balance
         /// only while all running nodes have the same value.
-        placement: Placement = "ring", "ring or even", "RINGRAFT_PLACEMENT", own + reload;
+        placement: Placement = "even", "ring or even", "RINGRAFT_PLACEMENT", own + reload;
         /// The rack, room or site of this node. No zone gets a majority of the replicas of a group, if the nodes allow
         /// that. Zones take effect once every node has one.
         zone: Zone = "", "up to 63 letters, digits, and the signs - _ . or empty", "RINGRAFT_ZONE", own + reload;

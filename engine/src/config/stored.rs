@@ -1,7 +1,8 @@
 //! The numbers of groups, replicas and shards that a data directory decides.
 //!
-//! Invariants: an existing node keeps its number of groups, even if the default has changed since. A node whose cluster
-//! changes or has changed its number of shards starts with the number of its logs, whatever its configuration says.
+//! Invariants: an existing node keeps its numbers of groups and replicas, whatever a new cluster would get. A node whose
+//! cluster changes or has changed its number of shards starts with the number of its logs, whatever its configuration
+//! says.
 
 use std::path::Path;
 use std::{fs, io};
@@ -13,6 +14,21 @@ use super::{NodeConfig, NodeConfigError};
 use crate::data_dir::Layout;
 use crate::data_dir::layout::{IDENTITY, RESHARDED, RESHARDING};
 use crate::topology::Topology;
+
+/// The key of the replication factor.
+pub(super) const FACTOR: &str = "replication_factor";
+/// The fewest replicas that survive two failed nodes.
+const REPLICAS_FOR_TWO_FAILURES: u32 = 5;
+
+/// The replication factor of a new cluster that begins with this many nodes, unless its operator chooses one.
+#[must_use]
+pub fn default_replication_factor(nodes: usize) -> u32 {
+    if nodes >= REPLICAS_FOR_TWO_FAILURES as usize {
+        REPLICAS_FOR_TWO_FAILURES
+    } else {
+        NodeConfig::default().replication_factor
+    }
+}
 
 impl NodeConfig {
     /// Where the files of the node are.
@@ -70,18 +86,27 @@ pub(super) fn complete_groups(resolved: &mut Resolved) -> Result<(), NodeConfigE
     Ok(())
 }
 
-/// Fills in `replication_factor`. A restore takes it from the backup, so the node's configuration need not have it.
+/// Fills in `replication_factor`. The handshake hashes it, so the data directory decides before the number of founders
+/// does: a node may have it from a backup, from the cluster that it has joined, or from a release with another default.
 pub(super) fn complete_replication_factor(resolved: &mut Resolved) -> Result<(), NodeConfigError> {
-    const KEY: &str = "replication_factor";
-    if resolved.is_set(KEY) || !resolved.is_set("data_dir") {
+    if resolved.is_set(FACTOR) {
         return Ok(());
     }
-    match stored(&resolved.config.data_dir.join(IDENTITY), KEY) {
-        Ok(Some(factor)) if factor != resolved.config.replication_factor => {
-            resolved.set(KEY, &factor.to_string(), IDENTITY)
+
+    let of_new_cluster = default_replication_factor(resolved.config.peers.0.len());
+    let follows_from_peers = of_new_cluster != resolved.config.replication_factor;
+    let path = resolved.config.data_dir.join(IDENTITY);
+    match resolved.is_set("data_dir").then(|| stored(&path, FACTOR)) {
+        Some(Ok(Some(factor))) => return resolved.set(FACTOR, &factor.to_string(), IDENTITY),
+        Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied && follows_from_peers => {
+            let path = path.display();
+            resolved.warn(format!("cannot read {path}, which may record a different replication factor: {error}"));
         }
-        _ => Ok(()), // a damaged file is reported when the node starts
+        _ => {} // a damaged file is reported when the node starts
     }
+
+    resolved.config.replication_factor = of_new_cluster;
+    Ok(())
 }
 
 /// A number among the shared settings of a node.

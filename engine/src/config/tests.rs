@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use ringraft_raft::GroupId;
 
 use super::*;
+use crate::identity::NodeIdentity;
 use crate::shard::ShardSettings;
 
 #[derive(Parser)]
@@ -454,6 +455,77 @@ fn a_word_of_a_choice_may_be_in_any_case() {
     let config = loaded(&with_required(&["--log-level=DEBUG", "--scripts=Off", "--flush-method=DSYNC", "--cpus=None"]));
     assert_eq!((&*config.log_level.0, config.scripts, config.flush_method), ("debug", Switch::Off, FlushMethod::Dsync));
     assert_eq!(loaded(&with_required(&["--tracing-service-name=Shop"])).tracing_service_name.0, "Shop");
+}
+
+#[test]
+fn every_word_of_every_choice_may_be_in_capitals() {
+    let mut choices = Vec::new();
+    for info in SETTINGS.iter().filter(|info| info.is_choice()) {
+        choices.push(info.key);
+        for word in info.words() {
+            let mut resolved = Resolved::default();
+            resolved.set(info.key, &word.to_uppercase(), "test").unwrap();
+            assert!(resolved.config.values().contains(&(info.key, word.to_owned())), "{}: {word}", info.key);
+        }
+    }
+
+    let expected = "http_proxy tracing_enabled tls open_network lease_reads scripts flush_method repair cpus log_level \
+                    spread_leaders placement io_backend";
+    assert_eq!(choices.join(" "), expected);
+    assert!(loaded(&with_required(&["--first-users=None"])).first_users.are_chosen());
+}
+
+#[test]
+fn a_node_places_evenly_and_repairs_itself_by_default() {
+    let config = loaded(&with_required(&[]));
+    assert_eq!((config.placement, config.repair), (Placement::Even, Repair::Auto));
+}
+
+fn peers(founders: u16) -> String {
+    Vec::from_iter((1..=founders).map(|id| format!("{id}=127.0.0.1:{}", 7_000 + id))).join(",")
+}
+
+#[test]
+fn five_founders_get_five_replicas_wherever_they_are_named() {
+    for (founders, factor) in [(2, 3), (4, 3), (5, 5), (9, 5)] {
+        let peers = peers(founders);
+        let by_flag = with_required(&[&format!("--peers={peers}")]).resolve_file();
+        let by_file = read_file("a.toml", format!("peers = \"{peers}\"").as_bytes());
+        let by_other_name = args(&["--id=1"]).resolve_in(&|name| (name == "APP_PEERS").then(|| peers.clone()));
+
+        let found = [by_flag.unwrap(), by_file.unwrap(), by_other_name.unwrap()];
+        assert_eq!(found.map(|resolved| resolved.config.replication_factor), [factor; 3], "{founders} founders");
+    }
+
+    let chosen = with_required(&[&format!("--peers={}", peers(5)), "--replication-factor=3"]);
+    assert_eq!(loaded(&chosen).replication_factor, 3);
+}
+
+#[test]
+fn the_default_file_leaves_the_factor_to_the_founders() {
+    let directory = tempfile::tempdir().unwrap();
+    for (format, name) in [(Format::Toml, "a.toml"), (Format::Yaml, "a.yaml"), (Format::Json, "a.json")] {
+        let path = directory.path().join(name);
+        std::fs::write(&path, default_file(format)).unwrap();
+
+        let given = with_required(&[&format!("--config={}", path.display()), &format!("--peers={}", peers(5))]);
+        assert_eq!(loaded(&given).replication_factor, 5, "{name}");
+    }
+}
+
+#[test]
+fn an_existing_node_keeps_its_factor_whatever_its_peers_suggest() {
+    for (founders, factor) in [(5, 3), (2, 5)] {
+        let directory = tempfile::tempdir().unwrap();
+        let data_dir = format!("--data-dir={}", directory.path().display());
+        let peers = format!("--peers={}", peers(founders));
+        let created = loaded(&with_required(&[&data_dir, &peers, &format!("--replication-factor={factor}")]));
+        drop(NodeIdentity::format(&created).unwrap());
+
+        let started = loaded(&with_required(&[&data_dir, &peers]));
+        assert_eq!(started.replication_factor, factor);
+        NodeIdentity::check(&started).unwrap();
+    }
 }
 
 #[test]

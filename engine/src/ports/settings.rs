@@ -109,7 +109,7 @@ impl Default for LiveSettings {
             catch_up_bytes: 1 << 20,
             redis_keys_max: 100_000,
             spreads_leaders: false,
-            places_evenly: false,
+            places_evenly: true,
             rebuild_after_ms: 900_000,
             copies: CopyLimits::default(),
             snapshots: SnapshotSettings::default(),

@@ -83,6 +83,7 @@ fn settings(node: &Node, shard: u16) -> ShardSettings {
     (settings.entry_bytes_max, settings.leader_priority) = (64 << 10, node.leader_priority);
     (settings.report_ticks, settings.first_election_ticks) = (REPORT_TICKS, 2);
     settings.incarnation = node.starts;
+    settings.live.places_evenly = false; // the tests compare the topology with the ring
     (settings.live.connections_max, settings.live.commit_delay_max_us) = (4, 0);
     (settings.live.disk_stall_ticks, settings.live.digest_ticks) = (50, 5);
     settings.live.catch_up_bytes = 8 << 10;

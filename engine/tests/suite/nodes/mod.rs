@@ -483,6 +483,7 @@ fn new_settings_reach_every_shard_and_who_asked_learns_of_it() {
         disk_stall_ticks: 50,
         digest_ticks: 5,
         catch_up_bytes: 8 << 10,
+        places_evenly: false,
         snapshots: SnapshotSettings { log_entries: 3, ..SnapshotSettings::default() },
         ..LiveSettings::default()
     };

@@ -50,7 +50,7 @@ Examples:
   ringraft cluster prepare --dir ./prod db1.example=32 db2.example=32 db3.example=16
   ringraft cluster prepare --dir ./prod --cores 8 10.0.0.1 10.0.0.2 10.0.0.3 -- --wal-dir /mnt/nvme/ringraft
   ringraft cluster prepare --dir ./prod --cores 8 a1@rack-a a2@rack-a b1@rack-b b2@rack-b c1@rack-c c2@rack-c
-  ringraft cluster prepare --dir ./prod --cores 8 a b c d e -- --replication-factor 5
+  ringraft cluster prepare --dir ./prod --cores 8 a b c d e -- --replication-factor 3
   ringraft cluster prepare --dir ./prod --add --cores 32 10.0.0.4
   ringraft cluster prepare --dir ./prod --replace 3 10.0.0.3
   ringraft cluster prepare --dir ./next --restore today.backup --authority ./prod/operator --cores 32 10.0.0.1 10.0.0.2 10.0.0.3
@@ -59,7 +59,10 @@ Every node gets as many shards as the smallest machine can run. With four cores 
 the kernel and HTTP. A slow disk holds fewer shards: run `ringraft doctor` on the machines first, and give its number as \
 --disk-shards. `ringraft node shards` changes the number later.
 
-HOST@ZONE puts a machine into a zone, such as a rack. With three zones or more, every group survives the loss of one.";
+Each group gets five replicas with five machines or more, and else three.
+
+HOST@ZONE puts a machine into a zone, such as a rack. With three zones or more, every group survives the loss of one. \
+Five replicas need five machines for that, of which no three share a zone.";
 
 /// Where the package's service looks for its configuration.
 const CONFIG_DIR: &str = "/etc/ringraft";
@@ -282,9 +285,49 @@ mod tests {
     fn a_new_cluster_is_placed_evenly_unless_the_operator_says_otherwise() {
         for (flags, placement) in [("", "even"), (" -- --placement ring", "ring")] {
             let (_, nodes) = configure(&arguments(&format!("--cores 1 a b c{flags}"))).unwrap();
-            assert!(
-                nodes.iter().all(|node| node.text.contains(&format!("\nplacement = \"{placement}\"\n"))),
-                "{flags}"
+            assert!(nodes.iter().all(|node| node.config.placement.name() == placement), "{flags}");
+        }
+    }
+
+    fn printed(line: &str) -> String {
+        let given = arguments(line);
+        let (plan, nodes) = configure(&given).unwrap();
+        steps(&given.dir, &plan, &[], &nodes, None)
+    }
+
+    #[test]
+    fn five_machines_get_five_replicas_and_are_told_the_cost() {
+        let five = printed("--cores 1 a b c d e");
+        for wanted in ["factor of 5, the cluster survives two", "two thirds more", "`-- --replication-factor 3`"] {
+            assert!(five.contains(wanted), "{wanted}: {five}");
+        }
+
+        for line in ["a b c d", "a b c d e -- --replication-factor 5", "a b c d e -- --groups 1"] {
+            assert!(!printed(&format!("--cores 1 {line}")).contains("two thirds more"), "{line}");
+        }
+    }
+
+    #[test]
+    fn zones_that_suit_only_three_replicas_get_a_warning() {
+        for (machines, is_warned) in [
+            ("a@x b@x c@x d@y e@z", true),
+            ("a@x b@x c@y d@y e@z", false),
+            ("a@x b@x c@x d@y e@y", false),
+            ("a@x b@x c@x d@y e@z -- --replication-factor 3", false),
+        ] {
+            assert_eq!(printed(&format!("--cores 1 {machines}")).contains("WARNING"), is_warned, "{machines}");
+        }
+    }
+
+    #[test]
+    fn a_rebuild_is_promised_only_with_a_spare_node() {
+        for (machines, is_promised) in
+            [("a b c d", true), ("a b c d e", false), ("a b c d e f", true), ("a b c d -- --rebuild-after-ms 0", false)]
+        {
+            assert_eq!(
+                printed(&format!("--cores 1 {machines}")).contains("rebuild_after_ms"),
+                is_promised,
+                "{machines}"
             );
         }
     }
@@ -320,14 +363,9 @@ mod tests {
 
     #[test]
     fn the_steps_state_each_nodes_load_and_share_of_the_keys() {
-        let printed = |line: &str| {
-            let given = arguments(line);
-            let (plan, nodes) = configure(&given).unwrap();
-            steps(&given.dir, &plan, &[], &nodes, None)
-        };
         assert!(printed("--cores 32 a b c").contains("10000 flushes a second"));
         assert!(printed("--cores 1 a b c").contains("\nEvery node holds all the keys.\n"));
-        let six = printed("--cores 1 a b c d e f");
+        let six = printed("--cores 1 a b c d e f -- --replication-factor 3");
         assert!(
             six.contains("\nnode 6 (f) holds ") && six.contains(" holds 4 of 6 groups, 67% of the keys\n"),
             "{six}"

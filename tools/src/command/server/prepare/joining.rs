@@ -13,6 +13,7 @@ use std::{fs, io, slice};
 
 use anyhow::{Context, Result};
 use ringraft_engine::config::SETTINGS;
+use ringraft_engine::topology::NODES_MAX;
 use ringraft_net::text;
 use ringraft_tools::authority::{self, Authority};
 
@@ -46,6 +47,7 @@ pub(super) fn add(arguments: &Prepare, hosts: Vec<Host>) -> Result<String> {
     let mut plan = read_plan(dir)?;
     let known = KnownNodes::read(dir, &plan, arguments.replace)?;
     check_arguments(arguments, hosts.len(), &known).map_err(Usage::of)?;
+    check_size(known.present.len(), hosts.len(), arguments.replace).map_err(Usage::of)?;
 
     plan.disk_shards = arguments.disk_shards;
     plan.shards = arguments.shards.or_else(|| common(known.models(), "shards")?.parse().ok()).unwrap_or(plan.shards);
@@ -116,6 +118,22 @@ fn check_arguments(arguments: &Prepare, hosts: usize, known: &KnownNodes) -> Res
         Some(new) if known.inventory.lacks(old) => Err(format!(
             "node {new} already replaces node {old}: follow its steps in the directory operator, or give --replace {new} \
              if it has failed too. If it never joined, delete its line in {INVENTORY} first"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses more members than a cluster accepts. `staying` does not count the node that is `replaced`.
+fn check_size(staying: usize, new: usize, replaced: Option<u64>) -> Result<(), String> {
+    match replaced {
+        // The old node is a member until its groups have moved.
+        Some(old) if staying + 1 + new > NODES_MAX => Err(format!(
+            "a cluster has at most {NODES_MAX} nodes, and node {old} counts until its successor has its groups: run \
+             `ringraft node remove {old}`, delete its line in {INVENTORY}, and give --add instead of --replace"
+        )),
+        None if staying + new > NODES_MAX => Err(format!(
+            "a cluster has at most {NODES_MAX} nodes, and {INVENTORY} has {staying}, so {new} more are too many: name \
+             fewer machines, or delete the lines of nodes that have been removed"
         )),
         _ => Ok(()),
     }
@@ -354,19 +372,59 @@ mod tests {
     fn a_node_that_joins_keeps_the_placement_of_the_others() {
         let even = Prepared::new("a b c");
         assert!(!even.steps("--add d=2").contains("placement"));
-        assert!(even.read("node-4/node.toml").contains("\nplacement = \"even\"\n"));
         assert!(even.steps("--add e=2 -- --placement ring").contains("differ in the setting `placement`"));
 
-        // The files of 0.1.3 lack the setting, and its nodes would refuse it.
         let ring = Prepared::new("a b c");
         for id in 1..=3 {
-            ring.edit(&format!("node-{id}/node.toml"), |text| text.replace("placement = \"even\"", ""));
+            ring.edit(&format!("node-{id}/node.toml"), |text| text + "placement = 'ring'\n");
         }
-        assert!(!ring.steps("--replace 3 c").contains("placement"), "every node has every group");
-        assert!(ring.steps("--add d=2").contains("write placement = \"even\""));
-        for id in [4, 5] {
-            assert!(!ring.read(&format!("node-{id}/node.toml")).contains("\nplacement"));
+        assert!(!ring.steps("--add d=2").contains("differ in the setting"));
+        assert!(ring.read("node-4/node.toml").contains("\nplacement = \"ring\"\n"));
+    }
+
+    #[test]
+    fn a_node_that_joins_states_the_factor_of_the_founders() {
+        for (founders, factor) in [("a b c d", 3), ("a b c d e", 5), ("a b c d e -- --replication-factor 3", 3)] {
+            let prepared = Prepared::new(founders);
+            prepared.steps("--add f=2 g=2");
+            prepared.steps("--replace 1 h");
+            for id in 1..=7 {
+                let written = prepared.read(&format!("node-{id}/node.toml"));
+                assert!(written.contains(&format!("\nreplication_factor = {factor}\n")), "{founders}: {written}");
+            }
         }
+    }
+
+    #[test]
+    fn five_founders_whose_files_state_no_factor_keep_three_replicas() {
+        let prepared = Prepared::new("a b c d e");
+        prepared.edit(PLAN, |text| text.replace("\"replication_factor\"", "\"unknown\""));
+        for id in 1..=5 {
+            prepared.edit(&format!("node-{id}/node.toml"), |text| text.replace("\nreplication_factor = 5\n", "\n"));
+        }
+
+        for (line, id) in [("--add f=2", 6), ("--replace 2 b", 7), ("--replace 3 g", 8)] {
+            let steps = prepared.steps(line);
+            assert!(steps.contains("a replication factor of 3,"), "{steps}");
+            assert!(!prepared.read(&format!("node-{id}/node.toml")).contains("\nreplication_factor"), "{line}");
+        }
+    }
+
+    #[test]
+    fn no_more_nodes_are_prepared_than_a_cluster_accepts() {
+        let founders = Vec::from_iter((1..NODES_MAX).map(|id| format!("host{id}"))).join(" ");
+        let prepared = Prepared::new(&format!("--shards 1 {founders} -- --groups 1"));
+        assert!(prepared.refusal("--add a=2 b=2").contains("at most 64 nodes, and inventory.yml has 63"));
+        assert!(!prepared.0.path().join("node-64").exists());
+
+        prepared.steps("--replace 1 a");
+        prepared.steps("--add b=2");
+        assert!(prepared.refusal("--add c=2").contains("at most 64 nodes"));
+        assert!(prepared.refusal("--replace 2 c").contains("`ringraft node remove 2`"));
+
+        // The remedy of that refusal.
+        prepared.edit(INVENTORY, |text| text.replace("    node-2:", "#"));
+        prepared.steps("--add host2=2");
     }
 
     #[test]

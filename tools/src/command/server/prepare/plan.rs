@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches};
 use ringraft_access::{ADMIN, MONITOR};
-use ringraft_engine::config::{NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file};
+use ringraft_engine::config::{
+    NodeArgs, NodeConfig, Resolved, ValidNodeConfig, complete_file, default_replication_factor,
+};
 use ringraft_engine::host::restore::Origin;
 use ringraft_tools::authority::SCRAPER;
 use serde::{Deserialize, Serialize};
@@ -31,9 +33,12 @@ pub(super) struct Plan {
     /// The backups from which the first node is made.
     #[serde(skip)]
     pub(super) backups: Vec<PathBuf>,
-    /// The replication factor of the backups. Nodes that are added later copy it from the others.
-    #[serde(skip)]
+    /// The replication factor that the files state. `None` if `node_arguments` has it, or if the release that made the
+    /// plan did not record it.
     replication_factor: Option<u32>,
+    /// Whether the number of machines has decided the factor, and neither the operator nor a backup.
+    #[serde(skip)]
+    pub(super) has_default_factor: bool,
     /// The most shards that the disks of the new nodes hold, if the operator has said so.
     #[serde(skip)]
     pub(super) disk_shards: Option<u16>,
@@ -95,6 +100,11 @@ impl Plan {
         // Keys that shared a group can only be sure to share one again if the number stays. But every shard needs a
         // group, and if the number must change anyway, it may as well leave room to grow.
         let kept_groups = origin.map(|origin| origin.groups).filter(|groups| *groups >= shards.into());
+
+        let is_factor_given = arguments.given("replication_factor").is_some();
+        let kept_factor = origin.and_then(|origin| origin.replication_factor);
+        let factor = kept_factor.unwrap_or_else(|| default_replication_factor(hosts.len()));
+
         Ok(Self {
             cluster_id: format!("{:032x}", rand::random::<u128>()),
             endpoints: hosts.iter().map(|host| host.at(arguments.port)).collect(),
@@ -112,7 +122,8 @@ impl Plan {
                 .map(std::path::absolute)
                 .collect::<Result<_, _>>()
                 .map_err(|error| format!("--restore: {error}"))?,
-            replication_factor: origin.and_then(|origin| origin.replication_factor),
+            replication_factor: (!is_factor_given).then_some(factor),
+            has_default_factor: !is_factor_given && kept_factor.is_none(),
             disk_shards: arguments.disk_shards,
             // Under the old authority the old clients must keep working, also those that the backup has no user for.
             has_first_users: !arguments.open && arguments.authority.is_none(),
@@ -142,14 +153,9 @@ impl Plan {
             format!("--groups={groups}"),
             format!("--data-dir={}", self.data_dir),
             format!("--http-address={}", host.listens_at(self.http_port)),
-            String::from("--repair=auto"),
             String::from("--io-backend=io_uring"),
         ];
         chosen.extend(self.replication_factor.map(|factor| format!("--replication-factor={factor}")));
-        // A later node takes the placement of the others instead, which may be too old to know the setting.
-        if is_first_machine {
-            chosen.push(String::from("--placement=even"));
-        }
         if self.has_first_users {
             chosen.push(format!("--first-users={}={ADMIN},{SCRAPER}={MONITOR}", super::ADMIN));
         } else if creation == Creation::Restore && !self.open {

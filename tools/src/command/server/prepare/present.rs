@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use ringraft_engine::config::NodeArgs;
+use ringraft_engine::config::{NodeArgs, NodeConfig};
 
 use super::host::is_address;
 use super::plan::PreparedNode;
@@ -25,7 +25,14 @@ impl PresentNode {
     pub(super) fn read(dir: &Path, id: u64) -> Option<Self> {
         let arguments = NodeArgs { config: Some(dir.join(format!("node-{id}/node.toml"))), ..NodeArgs::default() };
         let warn = |error: &_| eprintln!("ringraft: warning: no settings are taken from node {id}: {error}");
-        let resolved = arguments.resolve_file().inspect_err(warn).ok()?;
+        let mut resolved = arguments.resolve_file().inspect_err(warn).ok()?;
+
+        // Prepared files state the factor. Those that do not are from a release that gave every cluster three replicas,
+        // however many founders it had.
+        if !resolved.origins.contains_key("replication_factor") {
+            resolved.config.replication_factor = NodeConfig::default().replication_factor;
+        }
+
         let own = resolved.config.peers.0.get(&id);
         let host = own.map(|own| own.host.clone()).unwrap_or_default();
         let address = own.map(|own| own.of_shard(0)).unwrap_or_default();

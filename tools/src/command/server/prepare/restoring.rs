@@ -109,6 +109,8 @@ pub(super) fn preface(arguments: &Prepare, origin: Origin, nodes: &[PreparedNode
 
 #[cfg(test)]
 mod tests {
+    use ringraft_engine::topology::Placement;
+
     use super::super::host::Host;
     use super::super::plan::Plan;
     use super::super::tests::arguments;
@@ -120,8 +122,19 @@ mod tests {
         let hosts = Host::read_all(&given.hosts, given.cores).unwrap();
         let origin = Origin { groups: old_groups, replication_factor: None, was_secured: false };
         let nodes = Plan::new(&given, &hosts, Some(origin)).unwrap().nodes(hosts, 1).unwrap();
-        assert!(nodes.iter().all(|node| node.text.contains("\nplacement = \"even\"\n")));
+        assert!(nodes.iter().all(|node| node.config.placement == Placement::Even));
         (nodes[0].config.groups, preface(&given, origin, &nodes))
+    }
+
+    #[test]
+    fn the_factor_of_the_backup_wins_over_the_number_of_machines() {
+        let given = arguments("--cores 1 --restore b a b c d e");
+        for (recorded, factor) in [(Some(3), 3), (None, 5)] {
+            let hosts = Host::read_all(&given.hosts, given.cores).unwrap();
+            let origin = Origin { groups: 6, replication_factor: recorded, was_secured: false };
+            let nodes = Plan::new(&given, &hosts, Some(origin)).unwrap().nodes(hosts, 1).unwrap();
+            assert!(nodes.iter().all(|node| node.text.contains(&format!("\nreplication_factor = {factor}\n"))));
+        }
     }
 
     #[test]

@@ -7,7 +7,6 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use ringraft_engine::config::NodeConfig;
-use ringraft_engine::topology::Placement;
 use ringraft_tools::authority::SCRAPER;
 
 use super::by_hand::{self, here, quoted};
@@ -26,11 +25,11 @@ pub(super) fn steps(
     nodes: &[PreparedNode],
     replicas: Option<u32>,
 ) -> String {
-    let survival = Survival::of(present, nodes, replicas);
+    let survival = Survival::of(plan, present, nodes, replicas);
     let mut text = headline(nodes);
     text.push_str(&survival.describe());
     text.push_str(&shares_with(survival.replicas, present, nodes));
-    text.push_str(advice_on_placement(survival.replicas, present, nodes));
+    text.push_str(doubt_about_placement(survival.replicas, present, nodes));
 
     // A node that joins must have the shards of its cluster, so advice on fewer would not help.
     let fixed_shards = (nodes[0].creation == Creation::Join).then_some(nodes[0].config.shards);
@@ -99,23 +98,15 @@ fn shares_with(replicas: u32, present: &[PresentNode], nodes: &[PreparedNode]) -
     shares::describe(present, &copies)
 }
 
-/// Names the setting `placement` to a running cluster that would gain by it, or whose nodes disagree on it.
-fn advice_on_placement(replicas: u32, present: &[PresentNode], nodes: &[PreparedNode]) -> &'static str {
+/// Names the setting `placement` to a running cluster whose nodes disagree on it.
+fn doubt_about_placement(replicas: u32, present: &[PresentNode], nodes: &[PreparedNode]) -> &'static str {
     // While every node has every group, there is nothing to place.
     let has_choice = present.len() + nodes.len() > replicas as usize && nodes[0].config.groups > 1;
-    if present.is_empty() || !has_choice {
+    let is_agreed = present.is_empty() || common(present, "placement") == Some(nodes[0].config.placement.name());
+    if is_agreed || !has_choice {
         return "";
     }
-
-    let placement = nodes[0].config.placement;
-    if common(present, "placement") != Some(placement.name()) {
-        "The nodes differ in the setting `placement`, so no group moves for balance: give all of them the same value.\n"
-    } else if placement == Placement::Ring {
-        "The cluster has placement = \"ring\", which can leave one node or core with far more than its share. To even \
-         them out, write placement = \"even\" into every node.toml, once all nodes run 0.1.4 or later.\n"
-    } else {
-        ""
-    }
+    "The nodes differ in the setting `placement`, so no group moves for balance: give all of them the same value.\n"
 }
 
 fn firewall(plan: &Plan, node: &NodeConfig) -> String {

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
 use ringraft_engine::cluster_health::ClusterReport;
+use ringraft_engine::config::default_replication_factor;
 use ringraft_engine::host::restore::Origin;
 use ringraft_net::status_report::{ReplicaReport, ShardReport};
 use ringraft_net::wire::Topology;
@@ -16,6 +17,7 @@ use ringraft_tools::local_cluster::{ClusterFile, Http, Lifetime, LocalCluster, S
 use ringraft_tools::status;
 use serde_json::json;
 
+use super::node;
 use super::prepare::{self, Prepare};
 use crate::command::admin::replicas::{self, Replicas};
 use crate::command::admin::settle::{LEADER_WAIT_MAX, settled_status};
@@ -121,7 +123,7 @@ pub(crate) struct Start {
     /// Directory of the cluster: holds cluster.json, and the data and log of every node.
     #[arg(long)]
     dir: PathBuf,
-    /// Number of nodes [default: 3, or as the cluster was created].
+    /// Number of nodes; a new cluster of five or more gets five replicas [default: 3, or as the cluster was created].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     nodes: Option<u64>,
     /// Number of Raft groups [default: one per shard, or as in the backup, or as the cluster was created].
@@ -288,8 +290,20 @@ fn new_shape(arguments: &Start, http: Http) -> Result<Shape> {
 
 /// The flags that `ringraft restore` gets beside the settings of the first node.
 fn restore_flags(arguments: &Start) -> Vec<String> {
-    let versions = arguments.versions_above.map(|version| format!("--versions-above={version}"));
-    versions.into_iter().chain(arguments.open.then(|| String::from("--open"))).collect()
+    let mut flags = Vec::new();
+    flags.extend(arguments.versions_above.map(|version| format!("--versions-above={version}")));
+    flags.extend(arguments.open.then(|| String::from("--open")));
+
+    // The first node is restored alone, so it cannot tell how many nodes the cluster begins with. Settings that are
+    // invalid are left for the restore to report.
+    let lacks_factor = Origin::of(&arguments.restore).is_some_and(|origin| origin.replication_factor.is_none());
+    let settings = node::resolve(&arguments.node_arguments);
+    if lacks_factor && settings.is_ok_and(|settings| !settings.origins.contains_key("replication_factor")) {
+        let factor = default_replication_factor(arguments.nodes.unwrap_or(3) as usize);
+        eprintln!("ringraft: the replication factor is {factor}, because the backup does not record one");
+        flags.push(format!("--replication-factor={factor}"));
+    }
+    flags
 }
 
 /// Opens the cluster in the directory, or creates it. With a backup, its first node has the data afterwards.

@@ -1,8 +1,8 @@
 //! `ringraft join`: creates the data directory of a new node, adds the node to the cluster, and runs it.
 //!
-//! Invariants: shared settings come from the cluster and are never guessed. The node is added only after its data
-//! directory is durable and its ports are found free, so every id has a directory and can run. The configuration file is written last, so a node that has one
-//! has joined.
+//! Invariants: shared settings come from the cluster and are never guessed. If all other nodes have one `placement`, the
+//! new one has it too. The node is added only after its data directory is durable and its ports are found free, so every
+//! id has a directory and can run. The configuration file is written last, so a node that has one has joined.
 //!
 //! ```text
 //!   seeds ── topology, shared settings ──▶ id ──▶ data directory ──▶ leader of group 0: add or replace ──▶ runs the node
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::addresses;
-use ringraft_engine::config::{NodeArgs, Repair, SETTINGS, ValidNodeConfig, complete_file};
+use ringraft_engine::config::{NodeArgs, Resolved, SETTINGS, ValidNodeConfig, complete_file};
 use ringraft_engine::exit;
 use ringraft_engine::host::{self, standard_error};
 use ringraft_engine::identity::NodeIdentity;
@@ -31,7 +31,7 @@ use ringraft_net::excerpt::shell_word;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
-use ringraft_tools::credentials;
+use ringraft_tools::{credentials, status};
 use tonic::transport::Endpoint;
 
 use super::node::{self, Configured};
@@ -52,6 +52,8 @@ Examples:
 
 The command prints the flags for `ringraft node`. Use `ringraft node` with them to start the node from then on. With \
 --prepare, it writes them to a file instead and does not run the node: a service can start it.
+
+The node gets the cluster's shared settings, and the placement that all other nodes have. Another value is refused.
 
 If the command was interrupted, run it again: it goes on with the node in the data directory.
 
@@ -174,7 +176,7 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
         }
     };
     let (id, instance) = (node.config.id, identity.instance());
-    let written = file.map(|file| file.write(&prepared_text(&node)?)).transpose();
+    let written = file.map(|file| file.write(&complete_file(&node::resolve(&flags)?)?)).transpose();
     let written = written.with_context(|| format!("node {id} has joined, but its configuration is missing"))?;
     if let Some(path) = written.or_else(|| arguments.config.as_ref().map(PathBuf::from)) {
         println!("node {id} has joined with instance {instance}; its configuration is in {}", path.display());
@@ -189,15 +191,6 @@ pub(crate) fn run(arguments: &Join) -> Result<ExitCode> {
         shlex::try_join(flags.iter().map(String::as_str)).unwrap_or_else(|_| flags.join(" "))
     );
     Ok(node::serve(node, |config, tls, reload, observer| host::run_as(config, identity, tls, reload, observer)))
-}
-
-/// The text of the configuration file that `--prepare` writes. As in `cluster prepare`, `repair` defaults to `auto`.
-fn prepared_text(node: &Configured) -> Result<String> {
-    let mut resolved = node.resolve()?;
-    if resolved.origins.insert("repair", String::from("--prepare")).is_none() {
-        resolved.config.repair = Repair::Auto;
-    }
-    Ok(complete_file(&resolved)?)
 }
 
 /// Creates the data directory and asks the cluster to admit the node. The inner error is the cluster's refusal.
@@ -219,7 +212,10 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
         let addresses = shard_addresses(std::slice::from_ref(&newcomer.address), view.topology.shards())?;
         let made = NodeIdentity::node_in(&newcomer.data_dir)?;
         let id = newcomer.id.or(made).unwrap_or_else(|| view.unused_id());
-        let flags = node_flags(arguments, newcomer, id, &view)?;
+        let mut flags = node_flags(arguments, newcomer, id, &view)?;
+        if let Some(common) = common_placement(&view.topology, id, arguments.replace) {
+            flags.extend(placement_flag(arguments, &node::resolve(&flags)?, &common)?);
+        }
         let node = node::configuration(&flags)?;
         check_tls(&node.config, seeds)?;
         if node.config.zone.0.is_empty()
@@ -333,8 +329,15 @@ fn check_tls(config: &ValidNodeConfig, seeds: &[String]) -> Result<()> {
 /// The flags with which `ringraft node` runs this node.
 fn node_flags(arguments: &Join, newcomer: &Newcomer, id: u64, view: &TopologyView) -> Result<Vec<String>> {
     if let Some(file) = &arguments.config {
-        return Ok(vec![format!("--config={file}")]);
+        let mut flags = vec![format!("--config={file}")];
+
+        // The data directory keeps the factor, so the file need not have it.
+        let is_given = node::resolve(&flags)?.origins.contains_key("replication_factor");
+        let factor = view.shared.iter().find(|(key, _)| key == "replication_factor" && !is_given);
+        flags.extend(factor.map(|(_, factor)| format!("--replication-factor={factor}")));
+        return Ok(flags);
     }
+
     let data = std::path::absolute(&newcomer.data_dir).context("no such directory")?;
     let data = data.to_str().context("the data directory's name is not UTF-8")?.to_owned();
     let peers = format!("{id}={}", newcomer.address.trim());
@@ -345,6 +348,37 @@ fn node_flags(arguments: &Join, newcomer: &Newcomer, id: u64, view: &TopologyVie
     flags.extend(arguments.zone.iter().map(|zone| format!("--zone={zone}")));
     flags.extend(arguments.node_arguments.iter().cloned());
     Ok(flags)
+}
+
+/// The setting `placement` of the nodes that stay beside the `new` one. `None` if they disagree, or none tells it.
+fn common_placement(topology: &Topology, new: u64, replaced: Option<u64>) -> Option<String> {
+    let others = topology.nodes().iter().filter(|node| node.id.0 != new && Some(node.id.0) != replaced);
+    let addresses: Vec<String> = others.filter_map(|node| node.addresses.first().cloned()).collect();
+
+    let reports = status::cluster(&addresses).shards;
+    let first = &reports.first()?.placement;
+    reports.iter().all(|report| report.placement == *first).then(|| first.clone())
+}
+
+/// The flag that gives a node the `common` placement of the others, if it needs one. With another placement it would
+/// stay empty, because no group moves for balance while the nodes disagree.
+fn placement_flag(arguments: &Join, settings: &Resolved, common: &str) -> Result<Option<String>> {
+    let own = settings.config.placement.name();
+    if own == common {
+        return Ok(None);
+    }
+
+    let remedy = match (settings.origins.get("placement"), &arguments.config) {
+        (None, None) => return Ok(Some(format!("--placement={common}"))),
+        (Some(origin), _) => format!("change the value from {origin} to {common}"),
+        // The node will start from this file alone, so a flag would not last.
+        (None, Some(file)) => format!("write `placement = \"{common}\"` into {file}"),
+    };
+    let problem = format!(
+        "this node has placement = {own} and the others have {common}, so it would get no share of the groups: {remedy}, \
+         or give the other nodes {own} first"
+    );
+    Err(Usage::of(problem).into())
 }
 
 fn flag(name: &str, value: String) -> [String; 2] {

@@ -72,13 +72,6 @@ pub(crate) struct Configured {
     words: Vec<OsString>,
 }
 
-impl Configured {
-    /// Reads the configuration again, with the origin of each value.
-    pub(crate) fn resolve(&self) -> Result<Resolved, NodeConfigError> {
-        self.arguments.resolve()
-    }
-}
-
 /// Runs the node that flags, environment and configuration file describe.
 pub(crate) fn run(arguments: &NodeCommand) -> ExitCode {
     let code = start(arguments);
@@ -238,10 +231,18 @@ fn restart(words: &[OsString]) -> ExitCode {
 
 /// The configuration that flags of `ringraft node` give, with environment and configuration file.
 pub(crate) fn configuration(flags: &[String]) -> Result<Configured> {
-    let command = NodeCommand::augment_args(clap::Command::new("node")).no_binary_name(true);
-    let arguments = NodeCommand::from_arg_matches(&command.try_get_matches_from(flags)?)?;
     let words = ["node"].into_iter().chain(flags.iter().map(String::as_str)).map(OsString::from).collect();
-    Ok(Configured { words, ..configured(&arguments)? })
+    Ok(Configured { words, ..configured(&parse(flags)?)? })
+}
+
+/// The same values with their origins. They are not validated, and no warning is printed.
+pub(super) fn resolve(flags: &[String]) -> Result<Resolved> {
+    Ok(parse(flags)?.node.resolve()?)
+}
+
+fn parse(flags: &[String]) -> Result<NodeCommand> {
+    let command = NodeCommand::augment_args(clap::Command::new("node")).no_binary_name(true);
+    Ok(NodeCommand::from_arg_matches(&command.try_get_matches_from(flags)?)?)
 }
 
 pub(crate) fn exit_code(code: i32) -> ExitCode {

@@ -14,7 +14,7 @@ Examples:
   ringraft repair /var/lib/ringraft/data
   ringraft repair /var/lib/ringraft/data --wal-dir /fast/ringraft --shard 1
 
-Stop the node first, and start it afterwards: the repair runs in the node, and needs all other nodes. The damaged files are kept until it is complete. `ringraft status` shows what it waits for. With `repair = auto` a node needs no command.";
+Stop the node first, and start it afterwards: the repair runs in the node, and needs all other nodes. The damaged files are kept until it is complete. `ringraft status` shows what it waits for. A node needs this command only with `repair = off`, or if its message names it.";
 
 /// Lets a node with a damaged log get its data from the other nodes.
 #[derive(Debug, Args)]

@@ -82,7 +82,10 @@ fn configuration(arguments: &Restore) -> Result<ValidNodeConfig, NodeConfigError
             eprintln!("ringraft: the replication factor is {own}, as this node's settings say; the backup has {old}");
         }
         None if !is_chosen("replication_factor") => {
-            eprintln!("ringraft: the replication factor is {own}, because the backup does not record one");
+            eprintln!(
+                "ringraft: the replication factor is {own}, because the backup does not record one; `ringraft cluster \
+                 replicas` changes it once the other nodes have joined"
+            );
         }
         _ => {}
     }

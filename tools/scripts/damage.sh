@@ -13,7 +13,7 @@ results=${RESULTS:-.results/damage}/$(date -u +%Y%m%dT%H%M%SZ)
 cluster=$results/cluster
 mkdir -p "$results"
 trap 'kill $(jobs -p) 2>/dev/null || true; "$RINGRAFT" cluster stop --dir "$cluster" >/dev/null' EXIT
-"$RINGRAFT" cluster start --dir "$cluster" --secure --groups 3 -- --repair auto --repair-pause-ms 0 \
+"$RINGRAFT" cluster start --dir "$cluster" --secure --groups 3 -- --repair-pause-ms 0 \
     --scrub-interval-ms 1000 --snapshot-log-bytes 8MiB >"$results/start.txt"
 endpoints=$(sed -n 's/.*endpoints: //p' "$results/start.txt")
 "$RINGRAFT" bench --credentials "$cluster/tls/admin.json" --endpoints "$endpoints" --verify --duration "$((rounds * seconds))s" \

@@ -73,7 +73,13 @@ impl<'a> ChaosStage<'a> {
         // Use the smallest log files, because a node fills them with zeros before it serves.
         let arguments =
             ["--segment-bytes=32MiB", "--segment-pool=1", "--open-network=on"].iter().chain(setup.arguments);
-        let node_arguments = arguments.copied().map(String::from).collect();
+        let mut node_arguments: Vec<String> = arguments.copied().map(String::from).collect();
+
+        // A node that repairs itself would hide a fault that has damaged its log.
+        if !setup.arguments.contains(&"--repair=auto") {
+            node_arguments.push(String::from("--repair=off"));
+        }
+
         let hosts = network.as_ref().map(Network::hosts).unwrap_or_default();
         let shape = Shape {
             nodes: setup.nodes,

@@ -270,7 +270,7 @@ fn a_backup_into_a_pipe_survives_the_removal_of_the_nodes_that_send_it() {
 #[test]
 fn a_cluster_with_more_nodes_than_replicas_is_backed_up_while_one_is_down() {
     let mut shape = Shape { groups: 12, ..shape(4) };
-    shape.node_arguments.push(String::from("--replication-factor=3"));
+    shape.node_arguments.extend(["--replication-factor=3", "--placement=ring"].map(String::from));
     let mut cluster = TestCluster::start(&shape);
     let mut session = Session::without(&cluster.file().endpoints());
     for key in 0..100 {

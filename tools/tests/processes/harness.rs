@@ -91,6 +91,20 @@ pub(crate) fn shape(nodes: u64) -> Shape {
     }
 }
 
+/// Five nodes, of which three hold each group. They keep the ring on which every cluster begins, so no group moves.
+pub(crate) fn five_with_three_replicas() -> Shape {
+    let mut shape = shape(5);
+    shape.node_arguments.extend(["--replication-factor=3", "--placement=ring"].map(String::from));
+    shape
+}
+
+/// Lets a node with a damaged log stop, unless the test has chosen otherwise. A repair would hide the damage.
+pub(crate) fn stop_on_damage(node_arguments: &mut Vec<String>) {
+    if !node_arguments.iter().any(|argument| argument.starts_with("--repair=")) {
+        node_arguments.push(String::from("--repair=off"));
+    }
+}
+
 /// A running cluster, its directory, and its places.
 pub(crate) struct TestCluster {
     cluster: LocalCluster,
@@ -132,8 +146,11 @@ impl TestCluster {
     }
 
     pub(crate) fn create(shape: &Shape, places: Places) -> Self {
+        let mut shape = shape.clone();
+        stop_on_damage(&mut shape.node_arguments);
+
         let dir = temp_dir();
-        let cluster = LocalCluster::create(dir.path(), binary(), Lifetime::Tied, shape).expect("a cluster is made");
+        let cluster = LocalCluster::create(dir.path(), binary(), Lifetime::Tied, &shape).expect("a cluster is made");
         Self { cluster, _dir: dir, places: Some(places) }
     }
 

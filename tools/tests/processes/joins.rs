@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-use ringraft_tools::ports;
+use ringraft_tools::{ports, status};
 use serde_json::Value;
 
 use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
@@ -71,7 +71,7 @@ fn a_prepared_node_is_started_by_its_file_alone() {
     expect(&first.output().expect("it runs"), 0, "ringraft node --config");
     let (id, before) = (id_in(scratch.path()), fs::read_to_string(&file).expect("a file"));
     assert_eq!(id, 2);
-    assert!(before.contains("\nrepair = \"auto\"\n"), "as the founders of `cluster prepare` have it: {before}");
+    assert!(!before.contains("\nplacement"), "a default is not written down: {before}");
     fs::remove_file(&file).expect("a file");
     expect(&first.output().expect("it runs"), 0, "node 2 has joined");
     assert_eq!(fs::read_to_string(&file).expect("a file"), before, "the same node again");
@@ -141,4 +141,49 @@ fn a_node_whose_port_is_in_use_is_not_admitted() {
         assert_eq!(serde_json::from_str::<Value>(&nodes).expect("JSON")["nodes"].as_array().map(Vec::len), Some(1));
     }
     expect(&preparing(scratch.path(), &seed, &[]).output().expect("it runs"), 0, "node 2 has joined");
+}
+
+#[test]
+fn a_node_takes_the_placement_of_the_others_and_gets_its_groups() {
+    let mut shape = shape(3);
+    shape.groups = 6;
+    shape.node_arguments.push(String::from("--placement=ring"));
+    let cluster = TestCluster::start(&shape);
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
+
+    let refused = preparing(scratch.path(), &seed, &[]).arg("--placement=even").output().expect("it runs");
+    expect(&refused, 2, "placement = even and the others have ring");
+    assert!(!scratch.path().join("data").exists(), "nothing is made before");
+
+    expect(&preparing(scratch.path(), &seed, &[]).output().expect("it runs"), 0, "node 4 has joined");
+    let _node = start(scratch.path());
+    expect(&ringraft(&["wait", "--settled", "--timeout-ms=60000", "--addr", &seed]), 0, "settled");
+    let shards = serde_json::from_str::<Value>(&text(&ringraft(&["status", "--json", "--addr", &seed]))).expect("JSON");
+    let joined = &shards["shards"][3];
+    assert!(joined["placement"] == "ring" && joined["groups"][1].is_object(), "{joined}");
+}
+
+#[test]
+fn a_file_needs_the_placement_of_the_cluster_but_not_its_factor() {
+    let mut shape = shape(1);
+    shape.node_arguments.extend(["--replication-factor=5", "--placement=ring"].map(String::from));
+    let cluster = TestCluster::start(&shape);
+    let (scratch, seed) = (temp_dir(), cluster.address(1));
+    let address = format!("127.0.0.1:{}", ports::free_run(1).expect("a port"));
+    let file = scratch.path().join("node.toml");
+    let join = |more: &str| {
+        let (cluster_id, data) = (&cluster.file().cluster_id, scratch.path().join("data"));
+        let own = format!("id = 2\ncluster_id = '{cluster_id}'\ndata_dir = {data:?}\npeers = '2={address}'\n");
+        let log = "groups = 1\nsegment_bytes = '32MiB'\nsegment_pool = 1\n";
+        fs::write(&file, own + log + more).expect("a file");
+        ringraft(&["join", "--seed", &seed, "--config", &file.to_string_lossy()])
+    };
+
+    expect(&join(""), 2, "write `placement = \"ring\"` into");
+    assert!(!join("placement = 'ring'\nreplication_factor = 3").status.success(), "a stated factor must be right");
+    expect(&join("placement = 'ring'"), 0, "node 2 has joined");
+
+    let _node = start(scratch.path());
+    wait_for_active(&seed, &[1, 2]);
+    assert_eq!(status::shard(&address).expect("it answers").replication_factor, 5);
 }

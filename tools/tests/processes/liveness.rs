@@ -11,7 +11,7 @@ use ringraft_tools::{ports, status};
 use rustix::process::Signal;
 
 use crate::backup::{does, fails};
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft, shape, text};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, five_with_three_replicas, ringraft, shape, text};
 use crate::http;
 use crate::space::redis_at;
 
@@ -50,8 +50,8 @@ fn a_node_may_not_be_stopped_while_the_other_two_do_not_reach_each_other() {
 
 #[test]
 fn a_log_that_uncommitted_entries_keep_full_is_reported_and_is_freed_when_they_are_replaced() {
-    // Group 1 is on the nodes 1, 2 and 4, and group 11 on 1, 3 and 5.
-    let mut shape = Shape { groups: 12, ..shape(5) };
+    // On the ring, group 1 is on the nodes 1, 2 and 4, and group 11 on 1, 3 and 5.
+    let mut shape = Shape { groups: 12, ..five_with_three_replicas() };
     shape.node_arguments.push(String::from("--segments-max=4"));
     let mut cluster = TestCluster::start_alone(&shape);
     let address = cluster.address(1);

@@ -12,7 +12,7 @@ use ringraft_tools::local_cluster::Shape;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, shape};
+use crate::harness::{START_TIMEOUT, TestCluster, eventually, five_with_three_replicas, shape};
 use crate::http;
 use crate::repair::{run, stop};
 
@@ -82,7 +82,7 @@ fn let_nodes_store() {
 
 #[test]
 fn an_older_copy_and_a_lagging_node_elect_no_leader_while_a_witness_runs() {
-    for shape in [Shape { groups: 6, ..shape(3) }, Shape { groups: 8, shards: 2, ..shape(5) }] {
+    for shape in [Shape { groups: 6, ..shape(3) }, Shape { groups: 8, shards: 2, ..five_with_three_replicas() }] {
         let mut cluster = TestCluster::start(&shape);
         wait_until_healthy(&cluster, &[1]);
         stop(&mut cluster, 3);

@@ -68,7 +68,7 @@ fn a_cluster_ends_with_the_predicted_shares_also_after_a_node_has_joined() {
     let (native, http) = (format!("--port={port}"), format!("--http-port={}", port + 2));
     let prepare = ["cluster", "prepare", "--dir", &files, "--cores=2"];
     let founders = ["--open", "--shards=2", &native, &http, "127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"];
-    let settings = ["--", "--placement=even", "--io-backend=auto", QUICK_START];
+    let settings = ["--", "--io-backend=auto", QUICK_START];
     let shares = predicted(&does(&[&prepare[..], &founders, &settings, &SMALL_LOG].concat()));
     assert_eq!(shares, [(1, 10), (2, 9), (3, 9), (4, 9)].into());
     let _founders = [1, 2, 3, 4].map(|id| start(id, &["format", &data(id)]));

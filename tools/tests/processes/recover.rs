@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::backup::{Stopped, does, fails, listed};
 use crate::client::Session;
-use crate::harness::{SMALL_LOG, START_TIMEOUT, TestCluster, eventually, shape, temp_dir};
+use crate::harness::{SMALL_LOG, START_TIMEOUT, TestCluster, eventually, five_with_three_replicas, temp_dir};
 
 const GROUPS: u32 = 6;
 const SURVIVORS: [u64; 2] = [1, 3];
@@ -58,7 +58,7 @@ impl Disaster {
 
 #[test]
 fn survivors_of_a_lost_majority_give_a_new_cluster() {
-    let cluster = TestCluster::start(&Shape { groups: GROUPS, ..shape(5) });
+    let cluster = TestCluster::start(&Shape { groups: GROUPS, ..five_with_three_replicas() });
     let mut disaster = Disaster { scratch: temp_dir(), cluster };
     let endpoints = disaster.cluster.file().endpoints();
     let mut session = Session::without(&endpoints);
@@ -134,7 +134,7 @@ fn survivors_of_a_lost_majority_give_a_new_cluster() {
 #[test]
 fn a_stopped_cluster_gives_every_write_and_its_changed_replication_factor_counts() {
     const NODES: [u64; 5] = [1, 2, 3, 4, 5];
-    let cluster = TestCluster::start(&Shape { groups: 3, ..shape(5) });
+    let cluster = TestCluster::start(&Shape { groups: 3, ..five_with_three_replicas() });
     let mut old = Disaster { scratch: temp_dir(), cluster };
     let endpoints = old.cluster.file().endpoints();
     let cluster_flag = format!("--endpoints={}", endpoints.join(","));

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use ringraft_client::key_behind;
+use ringraft_engine::host::restore::Origin;
 use ringraft_net::frame::FrameKind;
 use ringraft_net::redis;
 use ringraft_net::status_report::OutlookReport;
@@ -28,7 +29,7 @@ use tempfile::TempDir;
 
 use crate::backup::{does, fails};
 use crate::client::done;
-use crate::harness::{Places, START_TIMEOUT, binary, eventually, place, temp_dir};
+use crate::harness::{Places, START_TIMEOUT, binary, eventually, place, stop_on_damage, temp_dir};
 use crate::local_cluster::ClusterIn;
 use crate::raw::{RawConnection, client_hello};
 
@@ -77,6 +78,7 @@ impl Released {
             node.http = None;
         }
         file.node_arguments.push(format!("--moved={}", moved.join(",")));
+        stop_on_damage(&mut file.node_arguments);
         fs::write(path, serde_json::to_vec(&file).unwrap()).unwrap();
         if file.secure {
             let authority = Authority::create(&dir.path().join("tls"), &file.cluster_id).unwrap();
@@ -539,6 +541,18 @@ fn zones_a_drain_and_a_held_lock_stay() {
         let token = released.reported["lock"]["token"].to_string();
         does(&["put", "--dir", &directory, "{held}work", "done", "--lock=held", "--token", &token]);
     }
+}
+
+#[test]
+fn a_backup_without_a_factor_gets_that_of_a_new_cluster() {
+    let released = Released::unpack(SEVENTH, "stopped");
+    let (backup, directory) = (released.path("backup"), released.path("restored"));
+    assert_eq!(Origin::of(&[backup.clone().into()]).unwrap().replication_factor, None);
+
+    let cluster = ClusterIn(Path::new(&directory));
+    cluster.start(&format!("--nodes=5 --restore={backup}"));
+    let status: Value = serde_json::from_str(&does(&["status", "--json", "--dir", &directory])).unwrap();
+    assert_eq!(status["shards"][0]["replication_factor"], 5);
 }
 
 #[test]

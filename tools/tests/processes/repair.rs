@@ -10,7 +10,9 @@ use std::path::Path;
 
 use rustix::process::Signal;
 
-use crate::harness::{START_TIMEOUT, TestCluster, eventually, ringraft, ringraft_within, shape, text};
+use crate::harness::{
+    START_TIMEOUT, TestCluster, eventually, five_with_three_replicas, ringraft, ringraft_within, shape, text,
+};
 
 #[track_caller]
 fn expect(code: i32, arguments: &[&str], said: &str) {
@@ -47,6 +49,34 @@ fn a_lone_node_whose_log_was_discarded_stops_once_and_has_lost_nothing() {
     cluster.start_node(1).unwrap();
     cluster.serve();
     assert_eq!(text(&ringraft(&["get", "key", "--endpoints", &address])).trim(), "kept");
+}
+
+#[test]
+fn an_automatic_repair_keeps_the_only_copy_of_a_group() {
+    for (nodes, reason) in [(1, "no other node to get the data from"), (2, "no other node has all of group")] {
+        let mut shape = shape(nodes);
+        shape.groups = 6;
+        shape.node_arguments.extend(["--repair=auto", "--replication-factor=1"].map(String::from));
+        let mut cluster = TestCluster::start(&shape);
+        assert_eq!(run(&cluster, &[1], &["wait", "--settled", "--timeout-ms=60000"]).0, Some(0));
+        for key in 0..12 {
+            assert_eq!(run(&cluster, &[1], &["put", &format!("k{key}"), "kept"]).0, Some(0));
+        }
+        stop(&mut cluster, 1);
+
+        let meta = cluster.data_directory(1).join("wal/shard-0/wal.meta");
+        let sound = fs::read(&meta).unwrap();
+        fs::write(&meta, vec![0; sound.len()]).unwrap();
+        cluster.start_node(1).unwrap();
+        assert_eq!(eventually(START_TIMEOUT, || cluster.exit_status(1)).expect("it stops").code(), Some(65));
+        assert!(cluster.log_tail(1).contains(reason), "{}", cluster.log_tail(1));
+
+        // With the damage undone, the log has everything.
+        fs::write(&meta, sound).unwrap();
+        cluster.start_node(1).unwrap();
+        cluster.serve();
+        assert_eq!(run(&cluster, &[1], &["list", "k"]).1.matches("kept").count(), 12, "{nodes} node(s)");
+    }
 }
 
 /// Runs a command against these nodes.
@@ -132,7 +162,7 @@ fn a_node_keeps_its_log_when_the_others_have_lost_committed_entries() {
 
 #[test]
 fn a_dead_node_is_removed_while_a_repair_waits_for_it() {
-    let mut shape = shape(5);
+    let mut shape = five_with_three_replicas();
     shape.groups = 6;
     shape.node_arguments.push(String::from("--repair=auto"));
     let mut cluster = TestCluster::start(&shape);

@@ -14,7 +14,7 @@ use crate::repair::{run, stop};
 
 fn even_shape(nodes: u64) -> Shape {
     let mut shape = Shape { groups: 6, ..shape(nodes) };
-    shape.node_arguments.extend(["--replication-factor=3", "--placement=even"].map(String::from));
+    shape.node_arguments.push(String::from("--replication-factor=3"));
     shape
 }
 

@@ -124,7 +124,7 @@ fn a_backup_of_four_nodes_reports_no_failure_and_shows_in_the_metrics() {
     let cluster = http::cluster(&Shape { groups: 8, ..shape(4) });
     let time = || metric(&cluster, &[1, 2, 3, 4], "ringraft_backup_time_seconds");
     let (dir, endpoints) = (temp_dir(), cluster.file().endpoints().join(","));
-    does(&["wait", "--healthy", "--endpoints", &endpoints, "--timeout-ms=60000"]);
+    does(&["wait", "--settled", "--endpoints", &endpoints, "--timeout-ms=60000"]);
     assert_eq!(time(), 0.0);
     let (code, said) = fails(&["backup", "--to", &dir.path().join("b").to_string_lossy(), "--endpoints", &endpoints]);
     assert!(code == 0 && !said.contains("replica"), "{said}");

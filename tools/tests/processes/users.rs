@@ -14,7 +14,9 @@ use ringraft_tools::authority::Authority;
 use ringraft_tools::local_cluster::{Http, Shape};
 use rustix::process::Signal;
 
-use crate::harness::{Places, TestCluster, binary, eventually, exclusive, place, ringraft, shape, text};
+use crate::harness::{
+    Places, TestCluster, binary, eventually, exclusive, five_with_three_replicas, place, ringraft, shape, text,
+};
 use crate::repair::stop;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -397,7 +399,7 @@ fn a_node_without_memory_for_group_0_refuses_a_removed_user() {
 }
 
 pub(crate) fn halfway_through_a_change_of_shards_every_group_serves_the_present_users() {
-    let mut secured = Secured::start_as(Shape { groups: 6, shards: 2, ..shape(5) }, exclusive());
+    let mut secured = Secured::start_as(Shape { groups: 6, shards: 2, ..five_with_three_replicas() }, exclusive());
     secured.certificate("temp");
     for command in ["access user admin --role admin", "access user temp --role admin", "access on", "node shards 1"] {
         secured.allows("admin", command);

@@ -9,7 +9,9 @@ use ringraft_tools::status;
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::harness::{QUICK_START, START_TIMEOUT, TestCluster, eventually, ringraft, shape, text};
+use crate::harness::{
+    QUICK_START, START_TIMEOUT, TestCluster, eventually, five_with_three_replicas, ringraft, shape, text,
+};
 use crate::http;
 
 /// Runs a command on the cluster. Returns its exit code, its standard output and its standard error.
@@ -48,7 +50,9 @@ fn stop(cluster: &mut TestCluster, node: u64) {
 
 #[test]
 fn five_nodes_with_three_replicas_survive_one_failure_and_say_so() {
-    let mut cluster = http::cluster(&quick_shape(5, 6));
+    let mut shape = Shape { groups: 6, ..five_with_three_replicas() };
+    shape.node_arguments.push(String::from(QUICK_START));
+    let mut cluster = http::cluster(&shape);
     await_verdict(&cluster, "all 5 nodes are up; 1 node may fail");
     (1..=5).for_each(|node| await_metric(&cluster, node, "ringraft_failures_survived 1"));
     assert_eq!(json(&cluster, &["status"])["failures_survived"], 1);
@@ -70,6 +74,22 @@ fn five_nodes_with_three_replicas_survive_one_failure_and_say_so() {
     let lost = json(&cluster, &["status"]);
     assert_eq!(lost.get("failures_survived"), Some(&Value::Null));
     assert!(lost["verdict"].as_str().unwrap().contains(" no majority "), "{}", lost["verdict"]);
+}
+
+#[test]
+fn five_founders_survive_two_failures_by_default() {
+    let mut cluster = TestCluster::start(&quick_shape(5, 6));
+    await_verdict(&cluster, "all 5 nodes are up; 2 nodes may fail");
+
+    // This node names only itself in `peers`, and its restart gives it no factor.
+    let added = cluster.add_node(None, 4 * START_TIMEOUT, |_| {}).unwrap();
+    stop(&mut cluster, added);
+    cluster.start_node(added).unwrap();
+    assert_eq!(run(&cluster, &["wait", "--settled"]).0, Some(0));
+
+    cluster.kill(1).unwrap();
+    cluster.kill(2).unwrap();
+    await_verdict(&cluster, "nodes 1, 2 are down; no further node may fail");
 }
 
 #[test]
@@ -98,7 +118,7 @@ fn a_cluster_has_settled_only_when_a_new_node_has_all_its_groups() {
 fn nodes_that_disagree_on_the_placement_end_the_wait() {
     let mut cluster = TestCluster::start(&quick_shape(3, 1));
     stop(&mut cluster, 2);
-    cluster.add_arguments(2, &["--placement=even"]).unwrap();
+    cluster.add_arguments(2, &["--placement=ring"]).unwrap();
     cluster.start_node(2).unwrap();
     await_verdict(&cluster, "all 3 nodes are up; the nodes disagree on `placement`; 1 node may fail");
     assert_eq!(run(&cluster, &["wait", "--healthy", "--timeout-ms=30000"]).0, Some(0));
@@ -107,7 +127,7 @@ fn nodes_that_disagree_on_the_placement_end_the_wait() {
     let (code, _, said) = run(&cluster, &["wait", "--settled"]);
     let last = said.lines().last().unwrap();
     assert!(code == Some(1) && last.contains("waiting does not help"), "{said}");
-    assert!(last.contains("it is `even` on node 2, and `ring` on nodes 1, 3"), "{said}");
+    assert!(last.contains("it is `even` on nodes 1, 3, and `ring` on node 2"), "{said}");
 }
 
 #[test]

@@ -649,7 +649,7 @@ def even(cluster: Cluster) -> None:
     """The logs have the moves, and what the nodes wrote of the groups that they have given away."""
     cluster.is_secure = False
     cluster.groups = 6
-    cluster.start(1, "--placement=ring", nodes=5)
+    cluster.start(1, "--placement=ring", "--replication-factor=3", nodes=5)
     cluster.write("snapshot")
     cluster.ask("snapshot --all")
     on_the_ring = cluster.voters()
@@ -671,7 +671,7 @@ def grow_to_five_replicas(cluster: Cluster) -> None:
     """Writes the part `snapshot` with three replicas, and the part `log` with five."""
     cluster.is_secure = False
     cluster.groups = 6
-    cluster.start(1, "--placement=ring", nodes=5)
+    cluster.start(1, "--placement=ring", "--replication-factor=3", nodes=5)
     cluster.write("snapshot")
     cluster.ask("snapshot --all")
 

@@ -19,7 +19,7 @@ const VALUE_BYTES: usize = 4 << 10;
 /// files).
 pub(super) const AUTO: &[&str] = &["--repair=auto", "--scrub-interval-ms=200", "--snapshot-log-entries=200"];
 
-/// Repairs a damaged log with `ringraft repair`. Without `repair = auto`, the node stops until an operator allows the
+/// Repairs a damaged log with `ringraft repair`. With `repair = off`, the node stops until an operator allows the
 /// repair. The repair then needs all other nodes to be up.
 pub(super) fn by_command(stage: &mut ChaosStage<'_>) -> Result<()> {
     stage.console()?.write(0, KEYS, VALUE_BYTES)?;

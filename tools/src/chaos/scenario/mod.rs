@@ -111,6 +111,8 @@ const SKEWED: &[&[&str]] = &[&["--tick-ms=22"], &["--tick-ms=25"], &["--tick-ms=
 /// Three zones of two nodes.
 const ZONES: &[&[&str]] = &[&["--zone=a"], &["--zone=a"], &["--zone=b"], &["--zone=b"], &["--zone=c"], &["--zone=c"]];
 
+/// One replica for each of the three zones.
+const THREE_REPLICAS: &[&str] = &["--replication-factor=3"];
 /// The nodes serve HTTP and gRPC.
 const GATEWAY: &[&str] = &["--http-proxy=on"];
 /// Separates the flush from the write, so that the flush alone can fail.
@@ -174,6 +176,7 @@ pub const SCENARIOS: &[ChaosScenario] = &[
         .nodes(6)
         .groups(12)
         .needs(NETWORK)
+        .arguments(THREE_REPLICAS)
         .node_arguments(ZONES),
     scenario("client-partition", "clients cannot reach the leader, which goes on to lead", partition::clients)
         .needs(NETWORK),

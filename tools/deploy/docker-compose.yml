@@ -37,7 +37,6 @@ x-environment: &environment
     4=${NODES_NET:-10.71.0}.14:7100,
     5=${NODES_NET:-10.71.0}.15:7100
   RINGRAFT_GROUPS: "1" # on one machine, more leaders would only compete
-  RINGRAFT_REPLICATION_FACTOR: "5"
   RINGRAFT_DATA_DIR: /data
   RINGRAFT_LISTEN: 0.0.0.0:7100
   RINGRAFT_HTTP_ADDRESS: 0.0.0.0:8080

@@ -434,16 +434,17 @@ impl Group {
 
         // If the first entry of one of this log's terms, a no-op, conflicts with the leader's log, all entries after it
         // can go. The conflict proves something only if the core has accepted the sender as its leader. Only a faulty
-        // leader commits the very entry that it contradicts.
+        // leader commits the very entry that it contradicts. Such an append has brought no new record.
         let follows_sender = self.core().leader() == Some(from) && self.core().term() == append.term;
         if let Some(noop) = relief.cuts_after
             && follows_sender
             && noop.index > self.core().commit_index()
         {
-            self.replication.cut_after(noop, &mut io.storage);
+            self.replication.core.drop_entries_after(noop.index);
+            self.advance(Input::CutAfter(noop), io);
+        } else {
+            self.advance(input, io);
         }
-
-        self.advance(input, io);
     }
 
     /// Whether to ignore `append`, because this replica lacks the memory to apply its log. The new entries would only

@@ -38,7 +38,7 @@
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
 use ringraft_net::wire::OperationRef;
-use ringraft_raft::{Index, Membership, NodeId, Ready, Role};
+use ringraft_raft::{EntryId, Index, Membership, NodeId, Ready, Role};
 use ringraft_wal::SnapshotMark;
 
 use super::Group;
@@ -67,6 +67,8 @@ pub(super) enum Input<'a> {
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
+    /// The core has just dropped the entries after this no-op, because they conflict with the leader's log.
+    CutAfter(EntryId),
     /// The queued writes, for the commit round of this plan.
     Proposals(TurnPlan),
     /// A leader's snapshot has just replaced the state. This is its *mark*, the WAL record that names its file.
@@ -121,6 +123,7 @@ impl Group {
         }
         match input {
             Input::Records(records) => replication.append_records(records, &mut io.append_port(&mut stats.tally)),
+            Input::CutAfter(noop) => replication.cut_after(noop, &mut io.storage),
             Input::Installed(mark) => rules::persist_install(*mark, replication, &mut io.storage),
             Input::Nothing | Input::Proposals(_) | Input::Membership(_) => {}
         }
@@ -196,7 +199,7 @@ impl Group {
                     self.writes.waiters.open(id, proposed);
                 }
             }
-            Input::Nothing | Input::Records(_) | Input::Installed(_) => {}
+            Input::Nothing | Input::Records(_) | Input::CutAfter(_) | Input::Installed(_) => {}
         }
     }
 

@@ -326,10 +326,9 @@ impl Replication {
         Some((relief, metas.iter().map(|meta| meta.length as usize).sum()))
     }
 
-    /// Drops the entries after this replica's own `noop`. The WAL has no record for that, but an entry replaces all
-    /// entries from its index on, so the no-op is written again.
+    /// Drops the entries after this replica's own `noop` from the WAL. It has no record for that, but an entry replaces
+    /// all entries from its index on, so the no-op is written again.
     pub(super) fn cut_after(&mut self, noop: EntryId, storage: &mut Storage) {
-        self.core.drop_entries_after(noop.index);
         match storage.wal.begin_entry(self.group.0, noop.term, noop.index, 0, &mut *storage.disk) {
             Ok(()) => self.flush_mark = storage.wal.finish_entry(0).sequence,
             Err(error) => storage.fail(Fatal::Wal(error.to_string())),

@@ -168,6 +168,7 @@ mutants! {
     RefusalEndsLease, "refusal-ends-lease", "followers vote as soon as their leader refuses connections, although it lives and holds a lease";
     StaleTailStays, "stale-tail-stays", "a full log refuses the append that would cut the entries which keep it full";
     StrandedForEver, "stranded-for-ever", "a replica whose entries keep its log full waits for a leader that it does not reach";
+    TailOutgrowsFollowers, "tail-outgrows-followers", "a leader keeps more uncommitted entries than the logs of its followers can take";
     FullLinkIsSilence, "full-link-is-silence", "a leader is deposed because its heartbeats wait behind its entries";
     SilenceExcusedForEver, "silence-excused-for-ever", "a leader that falls silent within a frame is never replaced";
     ScriptUnchecked, "script-unchecked", "the effect of a script is applied although its keys have changed since it ran";

@@ -89,7 +89,7 @@ use crate::ports::io::{Handled, Io};
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::settings::LiveSettings;
-use crate::ports::storage::{FileOwner, ReadOwner};
+use crate::ports::storage::{FileOwner, Offered, ReadOwner};
 use crate::rounds::RoundEvent;
 use crate::state_machine::StateMachine;
 
@@ -341,6 +341,7 @@ impl Group {
 
         // The message may be the deciding vote. A candidate that could not append its first entry must withdraw first.
         self.replication.withdraw_if_full(&io.storage);
+        self.replication.recall_commit_if_candidate();
 
         self.replication.core.step(from, message);
         self.advance(Input::Nothing, io);
@@ -377,10 +378,12 @@ impl Group {
 
         // A full log refuses the entries, and the leader sends them again. The refusal is remembered, so that a tick
         // can ask for them as soon as there is space.
-        if !io.storage.has_space_to_follow(self.id(), records.len()) {
+        let last_index = append.prev.index.saturating_add(u64::from(append.count));
+        let offered = Offered { bytes: records.len(), is_committed: last_index <= append.leader_commit };
+        if !io.storage.has_space_to_follow(self.id(), offered) {
             io.counters.appends_refused_full += 1;
             self.peer_attempt_us = Some(io.now_us);
-            self.replication.refused = Some(RefusedAppend::new(from, append, records.len()));
+            self.replication.refused = Some(RefusedAppend::new(from, append, offered));
             self.free_full_log(from, append, records, io);
             return Ok(());
         }
@@ -793,9 +796,9 @@ impl Group {
         is_only_voter || self.peer_attempt_us.is_some_and(|at_us| now_us <= at_us + election_timeout_us)
     }
 
-    /// The size of the leader's latest entries if the log had no space for them, and otherwise 0.
-    pub(crate) fn refused_bytes(&self) -> usize {
-        self.replication.refused.map_or(0, |refused| refused.bytes)
+    /// The leader's latest entries, if the log had no space for them.
+    pub(crate) fn refused(&self) -> Option<Offered> {
+        self.replication.refused.map(|refused| refused.offered)
     }
 
     /// Frees the WAL segment that this replica's entries before `end` keep in use.

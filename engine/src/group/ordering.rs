@@ -99,6 +99,7 @@ impl Group {
         self.writes.place_fence(&mut self.replication.core);
         self.replication.core.observe_time(io.now_us);
         self.replication.core.ready(&mut self.ready);
+        self.replication.update_claim(&mut io.tails, io.now_us);
 
         // An idle replica that only exchanges heartbeats skips the rest. Any other output ends its idleness.
         let only_sends =
@@ -616,7 +617,7 @@ impl Group {
     /// leader whose send window is full would wait for an election timeout.
     fn ask_for_refused(&mut self, io: &mut Io) {
         let Some(refused) = self.replication.refused else { return };
-        if !io.storage.has_space_to_follow(self.id(), refused.bytes) {
+        if !io.storage.has_space_to_follow(self.id(), refused.offered) {
             return;
         }
         self.replication.refused = None;
@@ -744,6 +745,7 @@ impl Group {
     /// finished snapshot files.
     pub(crate) fn close(mut self, io: &mut Io) -> Vec<Index> {
         self.stop_leading(io);
+        io.tails.release(&mut self.replication.claim);
         self.read_server(io).close();
         if let Some((requester, reply)) = self.leadership.close() {
             io.reply_admin(requester, &reply);

@@ -140,8 +140,8 @@ impl Writes {
 
     // The queued writes become entries.
 
-    /// Turns the queued writes into entries, as many as the core accepts. The others stay queued for a later round.
-    /// The caller checks first that the writes are not [blocked](Self::are_blocked).
+    /// Turns the queued writes into entries, as many as the core accepts and a majority has room for. The others stay
+    /// queued for a later round. The caller checks first that the writes are not [blocked](Self::are_blocked).
     ///
     /// # Errors
     /// The log has no space for the next entry. Its writes are still queued, for [`Self::refuse_full`].
@@ -154,6 +154,12 @@ impl Writes {
 
             // Ask the log before the core: once the core has given the entry an index, its record must be appended.
             check_space(&port.storage.wal, port.capacity.limits(), record_bytes)?;
+
+            // The entries of this very round count too.
+            replication.update_claim(port.tails, port.now_us);
+            if !port.tails.have_room(&replication.core, record_bytes as u64, port.nodes) {
+                break;
+            }
 
             // The core refuses while too many bytes are uncommitted, or while it hands the leadership over.
             let Ok(id) = replication.core.propose(record_bytes as u32) else { break };

@@ -22,6 +22,7 @@ use super::peers::Peers;
 use super::pins::Pins;
 use super::settings::SnapshotSettings;
 use super::storage::Storage;
+use super::tails::Tails;
 use super::warnings::Warnings;
 use crate::background::stagger::Stagger;
 use crate::background::{Background, Pace};
@@ -107,6 +108,7 @@ pub(crate) struct Io {
     pub(crate) background: Background,
     pub(crate) snapshots: Budget,
     pub(crate) capacity: Capacity,
+    pub(crate) tails: Tails,
     pub(crate) losses: Losses,
     /// The log lacks promises, or holds what the others have lost. Not even a group's only voter may lead on it.
     pub(crate) is_log_set_aside: bool,
@@ -161,8 +163,9 @@ impl Io {
 
     /// The port for appending entries. `tally` holds the counts of the replica.
     pub(crate) fn append_port<'a>(&'a mut self, tally: &'a mut Tally) -> AppendPort<'a> {
-        let Self { storage, capacity, counters, metrics, now_us, .. } = self;
-        AppendPort { storage, capacity, counters, metrics, tally, now_us: *now_us }
+        let nodes = self.peers.nodes().count() + 1;
+        let Self { storage, capacity, tails, counters, metrics, now_us, .. } = self;
+        AppendPort { storage, capacity, tails, nodes, counters, metrics, tally, now_us: *now_us }
     }
 
     /// The port for taking, sending and receiving snapshots.
@@ -195,6 +198,9 @@ pub(crate) struct ApplyPort<'a> {
 pub(crate) struct AppendPort<'a> {
     pub(crate) storage: &'a mut Storage,
     pub(crate) capacity: &'a Capacity,
+    pub(crate) tails: &'a mut Tails,
+    /// The number of nodes in the cluster.
+    pub(crate) nodes: usize,
     pub(crate) counters: &'a mut Counters,
     pub(crate) metrics: &'a mut Recorder,
     tally: &'a mut Tally,

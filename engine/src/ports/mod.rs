@@ -5,6 +5,7 @@
 //!              ├───> peers              frames of all groups to one node, with their heartbeats batched
 //!              ├───> clients            replies, in the order and within the bounds of each connection
 //!              ├───> rounds, space       when the next batch begins; how much the data may grow
+//!              ├───> tails              how many uncommitted entries the followers have room for
 //!              └───> losses, warnings   what the operator must know
 //! ```
 //! Invariant: nothing in here knows a group or a shard. Both import this module.
@@ -27,5 +28,6 @@ pub(crate) mod protocol_error;
 mod rules;
 pub mod settings;
 pub(crate) mod storage;
+pub(crate) mod tails;
 pub mod views;
 pub mod warnings;

@@ -31,3 +31,7 @@ pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool
 pub(crate) fn hears_leader_when_full(commit_index: u64, end: u64) -> bool {
     !is_active(Mutant::StaleTailStays) && sound::hears_leader_when_full(commit_index, end)
 }
+
+pub(crate) fn has_room_for_tail(lacked_bytes: u64, entry_bytes: u64, room_bytes: u64) -> bool {
+    is_active(Mutant::TailOutgrowsFollowers) || sound::has_room_for_tail(lacked_bytes, entry_bytes, room_bytes)
+}

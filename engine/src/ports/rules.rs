@@ -56,3 +56,10 @@ pub(crate) fn promise_binds(is_waived: bool, until_us: u64, now_us: u64) -> bool
 pub(crate) fn hears_leader_when_full(commit_index: u64, end: u64) -> bool {
     commit_index + 1 < end
 }
+
+/// Whether a follower that lacks `lacked_bytes` of uncommitted entries has room for one more. After an election it can
+/// commit none of them before it holds them all (Raft 5.4.2). One entry alone always fits into a file.
+#[inline]
+pub(crate) fn has_room_for_tail(lacked_bytes: u64, entry_bytes: u64, room_bytes: u64) -> bool {
+    lacked_bytes == 0 || lacked_bytes + entry_bytes <= room_bytes
+}

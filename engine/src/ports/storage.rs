@@ -41,12 +41,30 @@ pub(crate) enum FileOwner {
     Scrub,
 }
 
+/// The groups whose entries a log takes into a file that it has borrowed in order to shrink.
+#[derive(Debug)]
+pub(crate) struct Reservation {
+    /// The groups whose uncommitted entries hold the oldest segment.
+    pub(crate) holders: Vec<GroupId>,
+    /// The groups that may hold the oldest segment of a full peer. They get in only with entries that are not committed
+    /// yet. Those are bounded (`tails.rs`), and what a replica lags behind is not.
+    pub(crate) of_full_peers: Vec<GroupId>,
+}
+
+/// The entries of one append, as far as they matter for the space of the log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Offered {
+    pub(crate) bytes: usize,
+    /// The group has committed all of them without this replica.
+    pub(crate) is_committed: bool,
+}
+
 /// The durable storage of a shard.
 pub(crate) struct Storage {
     pub(crate) wal: Wal,
     pub(crate) disk: Box<dyn Disk>,
-    /// If not empty, the remaining log space is reserved: entries from other nodes are accepted only for these groups.
-    pub(crate) reserved_for: Vec<GroupId>,
+    /// Who may use the rest of the log, while that is a borrowed file.
+    pub(crate) reservation: Option<Reservation>,
     fatal: Option<Fatal>,
     read_owners: BTreeMap<ReadTicket, ReadOwner>,
     file_owners: BTreeMap<Ticket, FileOwner>,
@@ -59,7 +77,7 @@ impl Storage {
         Self {
             wal,
             disk,
-            reserved_for: Vec::new(),
+            reservation: None,
             fatal: None,
             read_owners: BTreeMap::new(),
             file_owners: BTreeMap::new(),
@@ -67,10 +85,14 @@ impl Storage {
         }
     }
 
-    /// Whether the log can accept `bytes` bytes of entries from the leader of `group`.
+    /// Whether the log can accept these entries from the leader of `group`.
     #[inline]
-    pub(crate) fn has_space_to_follow(&self, group: GroupId, bytes: usize) -> bool {
-        self.wal.has_room(bytes) && (self.reserved_for.is_empty() || self.reserved_for.contains(&group))
+    pub(crate) fn has_space_to_follow(&self, group: GroupId, offered: Offered) -> bool {
+        let admits = |reservation: &Reservation| {
+            reservation.holders.contains(&group)
+                || (!offered.is_committed && reservation.of_full_peers.contains(&group))
+        };
+        self.wal.has_room(offered.bytes) && self.reservation.as_ref().is_none_or(admits)
     }
 
     /// The index after the last entry of `group` in the oldest segment, if that segment is finished and an entry after

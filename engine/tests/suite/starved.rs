@@ -2,6 +2,7 @@
 
 mod counted;
 mod full_log;
+mod long_tail;
 mod stale_tail;
 mod stranded;
 

@@ -33,7 +33,8 @@ use crate::ports::io::{AppendPort, Proposed};
 use crate::ports::losses::Losses;
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
-use crate::ports::storage::Storage;
+use crate::ports::storage::{Offered, Storage};
+use crate::ports::tails::{Claim, Tails};
 
 /// A message that waits for a flush of its sender.
 #[derive(Debug)]
@@ -79,13 +80,13 @@ pub(super) struct RefusedAppend {
     /// The refused append without its entries. Its rejection makes the leader go back to the first entry that is
     /// missing.
     pub(super) probe: Message,
-    pub(super) bytes: usize,
+    pub(super) offered: Offered,
 }
 
 impl RefusedAppend {
-    pub(super) fn new(from: NodeId, append: &Append, bytes: usize) -> Self {
+    pub(super) fn new(from: NodeId, append: &Append, offered: Offered) -> Self {
         let &Append { term, prev, leader_commit, .. } = append;
-        Self { from, probe: Message::AppendEntries { term, prev, leader_commit, count: 0 }, bytes }
+        Self { from, probe: Message::AppendEntries { term, prev, leader_commit, count: 0 }, offered }
     }
 }
 
@@ -109,6 +110,8 @@ pub(crate) struct Replication {
     installing: Option<Installing>,
     /// One backlog for each follower that this replica has sent entries to.
     backlogs: Vec<Backlog>,
+    /// The room that this leader's uncommitted entries need at its followers.
+    pub(super) claim: Claim,
     checked: CheckedRecords,
     pub(super) refused: Option<RefusedAppend>,
     /// The entries up to this one were known to be committed before this process started.
@@ -126,6 +129,7 @@ impl Replication {
             loss_note: LossNote::default(),
             installing: None,
             backlogs: Vec::new(),
+            claim: Claim::default(),
             checked: CheckedRecords::default(),
             refused: None,
             committed_before: 0,
@@ -200,6 +204,20 @@ impl Replication {
         if matches!(self.core.role(), Role::PreCandidate | Role::Candidate) && !storage.has_space_to_lead() {
             self.core.step_down();
         }
+    }
+
+    /// Lets a candidate commit what was committed before this process started. As a leader it could do so only with its
+    /// own first entry, and a follower that lags would need room for all entries up to that one at once.
+    pub(super) fn recall_commit_if_candidate(&mut self) {
+        if self.core.role() == Role::Candidate {
+            self.core.recall_commit(self.committed_before);
+        }
+    }
+
+    /// Tells the shard what the followers lack of the uncommitted entries now.
+    #[inline]
+    pub(super) fn update_claim(&mut self, tails: &mut Tails, now_us: u64) {
+        tails.update(&mut self.claim, &self.core, now_us);
     }
 
     /// Checks the checksum, the group and the index of each record of a leader. It prepares [`Self::step_append`].

@@ -209,7 +209,7 @@ impl HealthMonitor {
         self.is_under_quota = board.resources().is_under_quota;
         let disk =
             DiskLimits::of(&DiskMeasurement { volume_bytes: self.volume.map(|part| part.own_bytes), ..measured });
-        let spare_bytes = if storage.reserved_for.is_empty() { storage.wal.spare_bytes() } else { 0 };
+        let spare_bytes = if storage.reservation.is_none() { storage.wal.spare_bytes() } else { 0 };
         let log_bytes = spare_bytes.cast_signed() - disk.log_reserve_bytes;
         let is_writing = storage.wal.in_flight() > 0 || storage.wal.is_making_segment();
         let is_log_full = disk.log_must_shrink || log_bytes <= 0 || !is_writing && !storage.has_space_to_lead();

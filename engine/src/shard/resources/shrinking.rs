@@ -24,6 +24,7 @@ use crate::capacity::disk::FILES_SHORT;
 use crate::capacity::memory::working_bytes;
 use crate::group::Group;
 use crate::ports::settings::SnapshotSettings;
+use crate::ports::storage::Reservation;
 use crate::shard::port::ShardPort;
 
 /// The number of snapshots that a group keeps. Its log goes back to the older one.
@@ -99,14 +100,10 @@ impl Shrinking {
         let files = log.files + u32::from(is_borrowing);
         let files_allowed = if is_borrowing { files.clamp(files_max, last_file) } else { files_max };
         shard.io.storage.wal.limit_files(files_kept, files_allowed);
-        // Borrowed files are reserved for the groups that hold the oldest segment. If other groups filled the last file
-        // that the log may borrow, nothing could ever free it. The growth of other groups may also lower the limit, so
-        // they get no borrowed file at all during the long wait for an election.
+
+        // If other groups filled a borrowed file, the entries that free the oldest segment might never fit.
         let has_borrowed = files > files_max && log.pool_free <= 1 && log.segments > 1;
-        let holders = if has_borrowed { holders(shard) } else { Vec::new() };
-        let reserves = files >= last_file || holders.iter().any(|group| group.core().leader().is_none());
-        shard.io.storage.reserved_for =
-            if reserves { holders.into_iter().map(Group::id).collect() } else { Vec::new() };
+        shard.io.storage.reservation = if has_borrowed { reservation(shard) } else { None };
     }
 
     /// On each tick: asks the groups to release the log segments and the memory that the shard needs.
@@ -220,11 +217,21 @@ fn holders<'a>(shard: &'a ShardPort<'_>) -> Vec<&'a Group> {
     shard.io.storage.wal.oldest_segment_groups().into_iter().filter_map(holder).collect()
 }
 
+/// Who may use a borrowed file; `None` if no holder needs it.
+fn reservation(shard: &ShardPort<'_>) -> Option<Reservation> {
+    let holders = holders(shard);
+    if holders.is_empty() {
+        return None;
+    }
+
+    let of_full_peers = led_by_full_peers(&holders, shard).into_iter().map(Group::id).collect();
+    Some(Reservation { holders: holders.into_iter().map(Group::id).collect(), of_full_peers })
+}
+
 /// The groups whose entries this log must take so that the `holders` can commit.
 ///
 /// A holder with a leader may wait for space on a full peer. The entries that fill that peer's log may in turn wait for
-/// space here. The groups of those entries get only the first borrowed file, because a lagging replica could also fill
-/// the last one, which the holders may need.
+/// space here.
 fn led_by_full_peers<'a>(holders: &[&Group], shard: &'a ShardPort<'_>) -> Vec<&'a Group> {
     if holders.iter().all(|group| group.core().leader().is_none()) {
         return Vec::new();
@@ -242,11 +249,12 @@ fn needs_space_to_shrink(shard: &ShardPort<'_>) -> bool {
     let storage = &shard.io.storage;
     let holders = holders(shard);
     // A commit needs a vote, the first entry of a new leader, or the entries that were refused.
-    let lacks_space = |group: &Group| !storage.has_space_to_lead() || !storage.wal.has_room(group.refused_bytes());
+    let lacks_space = |group: &Group| {
+        !storage.has_space_to_lead() || group.refused().is_some_and(|refused| !storage.wal.has_room(refused.bytes))
+    };
     let for_commit = holders.iter().any(|group| lacks_space(group) && group.could_commit(shard.io.now_us));
-    let was_refused = |group: &Group| group.refused_bytes() > 0 && lacks_space(group);
-    let is_first_file = storage.wal.stats().files <= files_max(shard);
-    let for_peer = is_first_file && led_by_full_peers(&holders, shard).into_iter().any(was_refused);
+    let waits_here = |group: &Group| group.refused().is_some_and(|refused| !refused.is_committed) && lacks_space(group);
+    let for_peer = led_by_full_peers(&holders, shard).into_iter().any(waits_here);
     let for_move = holders.iter().any(|group| !storage.wal.has_room(group.core().uncommitted_bytes() as usize));
     let for_mark = shard.groups.iter().any(|group| group.snapshots.await_mark());
     let can_let_go = |group: &&Group| group.has_movable_tail(shard.io) || group.snapshots.await_mark();

@@ -9,7 +9,8 @@ use ringraft_wal::{DiskOperation, WalConfig};
 use super::*;
 use crate::cluster::{get, settings_of, value, wal_config, with};
 
-pub(super) const SEGMENT_BYTES: u64 = 256 << 10;
+/// A leader of five nodes may keep a fifth of this uncommitted, which is enough for entries that cannot move.
+pub(super) const SEGMENT_BYTES: u64 = 512 << 10;
 pub(super) const FILES: u32 = 3;
 /// Two values of this size are more than a log can move.
 pub(super) const UNMOVABLE_BYTES: usize = 50_000;
@@ -301,6 +302,7 @@ fn a_follower_asks_for_the_entries_that_it_has_refused_as_soon_as_it_has_space()
 #[test]
 fn a_full_log_passes_its_limit_for_the_large_entries_that_a_new_leader_must_commit() {
     let mut cluster = with_a_small_log(2, &[&[1, 2]]);
+    cluster.nodes[1].settings.consensus.inflight_bytes_max = 2 * u64::from(FILES) * SEGMENT_BYTES;
     cluster.restart(2); // until it measures again, it does not spare the small volume
     cluster.tick(10);
     overfill_follower(&mut cluster, &[(1, 2)]);

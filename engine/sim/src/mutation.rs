@@ -25,6 +25,7 @@ const SOUGHT_IN_SCENARIOS: &[(&str, &[Mutant])] = &[
     // One random plan in three hundred is like each of these.
     ("older-copies", &[Mutant::OlderCopyVotes]),
     ("stale-tail", &[Mutant::StaleTailStays]),
+    ("long-tail", &[Mutant::TailOutgrowsFollowers]),
     ("stranded-replica", &[Mutant::StrandedForEver]),
     ("interrupted-restore", &[Mutant::RestoreUnmarked]),
     // The disk must have hung for longer than most random faults last.

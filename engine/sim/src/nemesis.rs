@@ -354,6 +354,10 @@ pub(crate) fn script_of_shortage(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
 
 /// The followers are away from 3 s to 11 s. They return while their leader is away itself, unless it is to stay.
 fn script_of_desertion(plan: &RunPlan, Desertion { group, sequel }: Desertion) -> Vec<(u64, FaultAction)> {
+    if sequel == Sequel::AboveSmallLogs {
+        return script_of_long_tails(plan);
+    }
+
     let mut script = vec![(3_000_000, FaultAction::KillFollowers { group, down_us: 8_000_000 })];
     if sequel == Sequel::Stays {
         return script;
@@ -374,6 +378,27 @@ fn script_of_desertion(plan: &RunPlan, Desertion { group, sequel }: Desertion) -
         let cut = |from, to| FaultAction::Cut { cut: Cut::OneWay(from, to), for_us: 60_000_000 };
         script.extend([(10_900_000, cut(deserted, successor)), (10_900_000, cut(successor, deserted))]);
         script.push((13_300_000, transfer(successor)));
+    }
+    script
+}
+
+/// The first node leads all groups, and its followers are killed in a burst of writes. Only as many return at first as
+/// make a majority with that node, so it is elected again. In half of the seeds it has restarted by then.
+fn script_of_long_tails(plan: &RunPlan) -> Vec<(u64, FaultAction)> {
+    let kill =
+        |node, down_us| FaultAction::Crash { target: FaultTarget::Node(node), ending: ProcessEnding::Killed, down_us };
+    let mut script = vec![
+        (2_500_000, FaultAction::LeadAll { node: 0 }),
+        (2_500_000, FaultAction::Transfer { group: 0, to: 1 }),
+        (3_000_000, FaultAction::Overload { for_us: 1_000_000 }),
+    ];
+
+    for follower in 1..plan.nodes {
+        let is_needed = follower <= plan.nodes / 2;
+        script.push((3_000_000, kill(follower, if is_needed { 3_000_000 } else { 10_000_000 })));
+    }
+    if plan.seed.is_multiple_of(2) {
+        script.push((5_000_000, kill(0, 200_000)));
     }
     script
 }

@@ -10,6 +10,11 @@ use crate::random::Random;
 /// The budget of a node that is squeezed. Its resident memory is drawn around the limits that follow from it.
 const SQUEEZED_BYTES: u64 = 64 << 20;
 
+/// The volume of a large node is this many times that of the others.
+const LARGE_FACTOR: u64 = 32;
+/// The log of a large node may have at least this many files.
+const LARGE_FILES: u32 = 256;
+
 /// The shortage that a seed is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shortage {
@@ -40,6 +45,8 @@ pub(crate) enum Sequel {
     Deposed,
     /// It is deposed, and `segments_max` keeps the logs of all nodes small.
     DeposedAmongSmallLogs,
+    /// It leads all groups, and only its own log is large. It leads again, with followers that lack all its entries.
+    AboveSmallLogs,
     /// It is deposed, and the link to the new leader stays broken.
     Stranded,
 }
@@ -55,6 +62,8 @@ pub(crate) struct Resources {
     pub(super) is_squeezed: bool,
     /// The volume of each node, which its shards share.
     pub(crate) volume_bytes: Option<u64>,
+    /// A node whose volume and `segments_max` are far larger than those of the others.
+    pub(crate) large_node: Option<usize>,
     /// The files of the logs share their blocks with a copy, so a full disk refuses to overwrite them.
     pub(crate) is_copied: bool,
     /// A volume has no space for a new log beside a damaged one.
@@ -109,7 +118,8 @@ impl RunPlan {
         plan.replication_factor = 3;
         plan.load.pause_us = random.between(15, 40) * MILLISECOND_US;
         let group = random.between(1, u64::from(plan.groups) - 1) as u32;
-        plan.resources.desertion = Some(Desertion { group, sequel });
+        let desertion = Desertion { group, sequel };
+        plan.resources.desertion = Some(desertion);
 
         let volume_bytes = Some(random.between(8, 12) * plan.wal.segment_bytes);
         match sequel {
@@ -122,10 +132,9 @@ impl RunPlan {
             }
             Sequel::DeposedAmongSmallLogs => {
                 plan.wal.segments_max = random.between(6, 9) as u32;
-                // A full follower can commit a leader's entries only if those that it lacks fit into a borrowed file.
-                plan.consensus.uncommitted_bytes_max = plan.wal.segment_bytes / 2;
                 plan.load.pause_us /= 2;
             }
+            Sequel::AboveSmallLogs => return Self::above_small_logs(seed, desertion, plan.groups, random),
             // The other groups need time to fill the log behind the broken link.
             Sequel::Stranded => {
                 plan.resources.volume_bytes = volume_bytes;
@@ -135,12 +144,35 @@ impl RunPlan {
         plan
     }
 
+    /// All nodes hold all groups. Their volumes or `segments_max` keep their logs small, except that of the first node.
+    fn above_small_logs(seed: u64, desertion: Desertion, groups: u32, random: &mut Random) -> Self {
+        let nodes = *random.pick(&[3, 3, 5]);
+        let mut plan = Self::hoarding(seed, nodes, groups * *random.pick(&[1, 1, 4]), 8);
+        plan.load.pause_us = random.between(15, 40) * MILLISECOND_US;
+        plan.resources.desertion = Some(desertion);
+
+        plan.resources.large_node = Some(0);
+        if random.chance(500_000) {
+            plan.resources.volume_bytes = Some(random.between(8, 12) * plan.wal.segment_bytes);
+        } else {
+            plan.wal.segments_max = random.between(4, 9) as u32;
+        }
+        plan
+    }
+
+    /// The size of a node's volume, if it is small.
+    pub(crate) fn volume_bytes(&self, node: usize) -> Option<u64> {
+        let factor = if self.resources.large_node == Some(node) { LARGE_FACTOR } else { 1 };
+        self.resources.volume_bytes.map(|bytes| bytes * factor)
+    }
+
     /// The setting `segments_max` of a node.
     pub(crate) fn segments_max(&self, node: usize) -> u32 {
         match self.resources.desertion {
             Some(Desertion { group, sequel: Sequel::Deposed }) if self.deserted_and_successor(group).0 == node => {
                 self.wal.segments_ready + 1
             }
+            Some(_) if self.resources.large_node == Some(node) => self.wal.segments_max.max(LARGE_FILES),
             _ => self.wal.segments_max,
         }
     }
@@ -167,6 +199,7 @@ pub(super) fn draw(plan: &mut RunPlan) {
             let sequel = *random.pick(&[Sequel::Deposed, Sequel::DeposedAmongSmallLogs, Sequel::Stranded]);
             return *plan = RunPlan::deserted(seed, sequel);
         }
+        10 => return *plan = RunPlan::deserted(seed, Sequel::AboveSmallLogs),
         _ => {
             if random.chance(200_000) {
                 plan.resources.is_squeezed = true;
@@ -176,6 +209,9 @@ pub(super) fn draw(plan: &mut RunPlan) {
                 random.chance(200_000).then(|| random.between(5, 30) * u64::from(plan.shards) * plan.wal.segment_bytes);
             plan.resources.is_copied = random.chance(400_000);
             plan.resources.has_one_log = random.chance(400_000);
+            if plan.nodes >= 3 && random.chance(400_000) {
+                plan.resources.large_node = Some(random.below(plan.nodes as u64) as usize);
+            }
             return;
         }
     };

@@ -128,7 +128,7 @@ impl RunPlan {
         self.consensus.inflight_bytes_max = 1 << 20;
         self.consensus.uncommitted_bytes_max = 4 << 20;
         self.peer_queue_bytes_max = 4 << 20;
-        self.wal.segment_bytes = 1 << 20;
+        self.wal.segment_bytes = 4 << 20; // the uncommitted entries get only a part of one file
         self.wal.cache_bytes_max = 8 << 20;
         self.snapshots.log_bytes = 4 << 20;
     }

@@ -588,6 +588,13 @@ pub const SCENARIOS: &[Scenario] = &[
         "the logs of all nodes reach `segments_max` behind entries that cannot be committed",
     ),
     scenario(
+        "long-tail",
+        10,
+        |seed| RunPlan::deserted(seed, Sequel::AboveSmallLogs),
+        Vec::new,
+        "a leader with a large log loses its followers in a burst, and must commit its entries with their small logs",
+    ),
+    scenario(
         "stranded-replica",
         10,
         |seed| RunPlan::deserted(seed, Sequel::Stranded),

@@ -35,7 +35,7 @@ impl World {
             (sim_node.trouble, sim_node.used_bytes() + carry.needed_bytes(&logs, &self.plan.wal));
         if trouble.full
             || [trouble.failing_reads, trouble.failing_writes, trouble.failing_creates] != [0; 3]
-            || self.volume_bytes().is_some_and(|bytes| bytes < needed_bytes)
+            || self.volume_bytes(node).is_some_and(|bytes| bytes < needed_bytes)
             || logs.iter().any(Option::is_none) && !may_repair
         {
             return Ok(false);

@@ -210,7 +210,7 @@ impl World {
         let mut verdict = self.verdict(node, shard, kind);
         let medium = &self.nodes[node].media[shard];
         let own_bytes =
-            self.volume_bytes().map(|bytes| (bytes + medium.bytes()).saturating_sub(self.nodes[node].used_bytes()));
+            self.volume_bytes(node).map(|bytes| (bytes + medium.bytes()).saturating_sub(self.nodes[node].used_bytes()));
         if let Some(Err(files)) = own_bytes.map(|bytes| medium.fits(operation, bytes)) {
             self.judge_filled_volume(node, shard, &files)?;
             verdict = DiskVerdict::NoSpace;
@@ -245,9 +245,9 @@ impl World {
         Ok(())
     }
 
-    /// The size of each node's volume, while it is small.
-    pub(crate) fn volume_bytes(&self) -> Option<u64> {
-        if self.stage < Stage::Unlimited { self.plan.resources.volume_bytes } else { None }
+    /// The size of a node's volume, while it is small.
+    pub(crate) fn volume_bytes(&self, node: usize) -> Option<u64> {
+        if self.stage < Stage::Unlimited { self.plan.volume_bytes(node) } else { None }
     }
 
     /// Decides an operation's result from the disk's current faults.

@@ -186,7 +186,7 @@ impl World {
         }
 
         // On its volume, a shard also leaves space for its next snapshots.
-        let Some(volume_bytes) = self.volume_bytes() else { return false };
+        let Some(volume_bytes) = self.volume_bytes(node) else { return false };
         let is_tiny = !shortage::fits(&self.plan, shards, self.checkers.memory.empty_snapshot_bytes, volume_bytes);
         let spare_bytes = 2 * self.checkers.memory.newest().1 + SPARE_FILES * self.plan.wal.segment_bytes;
         let is_filled = medium.bytes() + spare_bytes >= volume_bytes / u64::from(shards);

@@ -323,7 +323,7 @@ impl World {
 
     /// Exchanges state between a shard and its node's board, and executes the resulting commands.
     pub(crate) fn exchange(&mut self, node: usize, shard: usize) -> Checked {
-        let (volume_bytes, resident_bytes) = (self.volume_bytes(), self.resident_bytes(node));
+        let (volume_bytes, resident_bytes) = (self.volume_bytes(node), self.resident_bytes(node));
         let allowance = self.allowance(node).unwrap_or_default();
         let media = &self.nodes[node].media;
         let measured = volume_bytes.into_iter().flat_map(|bytes| {

@@ -114,7 +114,7 @@ impl World {
     /// Once a second: notes whether a node truly lacks memory or space.
     pub(super) fn note_shortage(&mut self) -> Checked {
         let now_us = self.now_us();
-        let has_no_limit = self.allowance(0).is_none() && self.volume_bytes().is_none();
+        let has_no_limit = self.allowance(0).is_none() && self.volume_bytes(0).is_none();
         if has_no_limit || matches!(self.plan.resources.tenancy, Some(Tenancy::Fits(_))) {
             return Ok(());
         }
@@ -125,7 +125,7 @@ impl World {
             node.process.is_some()
                 && (self.allowance(node_index).is_some_and(|allowance| held_bytes > allowance.budget_bytes / 3 * 2)
                     || self
-                        .volume_bytes()
+                        .volume_bytes(node_index)
                         .is_some_and(|bytes| !shortage::fits(&self.plan, node.shards(), file_bytes, bytes)))
         };
         if self.nodes.iter().enumerate().any(lacks) {

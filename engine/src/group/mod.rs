@@ -89,7 +89,7 @@ use crate::ports::io::{Handled, Io};
 use crate::ports::peers::Peers;
 use crate::ports::protocol_error::PeerError;
 use crate::ports::settings::LiveSettings;
-use crate::ports::storage::{FileOwner, ReadOwner};
+use crate::ports::storage::{FileOwner, Offered, ReadOwner};
 use crate::rounds::RoundEvent;
 use crate::state_machine::StateMachine;
 
@@ -341,6 +341,7 @@ impl Group {
 
         // The message may be the deciding vote. A candidate that could not append its first entry must withdraw first.
         self.replication.withdraw_if_full(&io.storage);
+        self.replication.recall_commit_if_candidate();
 
         self.replication.core.step(from, message);
         self.advance(Input::Nothing, io);
@@ -377,10 +378,12 @@ impl Group {
 
         // A full log refuses the entries, and the leader sends them again. The refusal is remembered, so that a tick
         // can ask for them as soon as there is space.
-        if !io.storage.has_space_to_follow(self.id(), records.len()) {
+        let last_index = append.prev.index.saturating_add(u64::from(append.count));
+        let offered = Offered { bytes: records.len(), is_committed: last_index <= append.leader_commit };
+        if !io.storage.has_space_to_follow(self.id(), offered) {
             io.counters.appends_refused_full += 1;
             self.peer_attempt_us = Some(io.now_us);
-            self.replication.refused = Some(RefusedAppend::new(from, append, records.len()));
+            self.replication.refused = Some(RefusedAppend::new(from, append, offered));
             self.free_full_log(from, append, records, io);
             return Ok(());
         }
@@ -434,16 +437,17 @@ impl Group {
 
         // If the first entry of one of this log's terms, a no-op, conflicts with the leader's log, all entries after it
         // can go. The conflict proves something only if the core has accepted the sender as its leader. Only a faulty
-        // leader commits the very entry that it contradicts.
+        // leader commits the very entry that it contradicts. Such an append has brought no new record.
         let follows_sender = self.core().leader() == Some(from) && self.core().term() == append.term;
         if let Some(noop) = relief.cuts_after
             && follows_sender
             && noop.index > self.core().commit_index()
         {
-            self.replication.cut_after(noop, &mut io.storage);
+            self.replication.core.drop_entries_after(noop.index);
+            self.advance(Input::CutAfter(noop), io);
+        } else {
+            self.advance(input, io);
         }
-
-        self.advance(input, io);
     }
 
     /// Whether to ignore `append`, because this replica lacks the memory to apply its log. The new entries would only
@@ -792,9 +796,9 @@ impl Group {
         is_only_voter || self.peer_attempt_us.is_some_and(|at_us| now_us <= at_us + election_timeout_us)
     }
 
-    /// The size of the leader's latest entries if the log had no space for them, and otherwise 0.
-    pub(crate) fn refused_bytes(&self) -> usize {
-        self.replication.refused.map_or(0, |refused| refused.bytes)
+    /// The leader's latest entries, if the log had no space for them.
+    pub(crate) fn refused(&self) -> Option<Offered> {
+        self.replication.refused.map(|refused| refused.offered)
     }
 
     /// Frees the WAL segment that this replica's entries before `end` keep in use.

@@ -38,7 +38,7 @@
 //! - An entry is applied only when it is committed, and its replies leave only after that.
 
 use ringraft_net::wire::OperationRef;
-use ringraft_raft::{Index, Membership, NodeId, Ready, Role};
+use ringraft_raft::{EntryId, Index, Membership, NodeId, Ready, Role};
 use ringraft_wal::SnapshotMark;
 
 use super::Group;
@@ -67,6 +67,8 @@ pub(super) enum Input<'a> {
     Nothing,
     /// A leader's records that the core has just accepted.
     Records(&'a [u8]),
+    /// The core has just dropped the entries after this no-op, because they conflict with the leader's log.
+    CutAfter(EntryId),
     /// The queued writes, for the commit round of this plan.
     Proposals(TurnPlan),
     /// A leader's snapshot has just replaced the state. This is its *mark*, the WAL record that names its file.
@@ -97,6 +99,7 @@ impl Group {
         self.writes.place_fence(&mut self.replication.core);
         self.replication.core.observe_time(io.now_us);
         self.replication.core.ready(&mut self.ready);
+        self.replication.update_claim(&mut io.tails, io.now_us);
 
         // An idle replica that only exchanges heartbeats skips the rest. Any other output ends its idleness.
         let only_sends =
@@ -121,6 +124,7 @@ impl Group {
         }
         match input {
             Input::Records(records) => replication.append_records(records, &mut io.append_port(&mut stats.tally)),
+            Input::CutAfter(noop) => replication.cut_after(noop, &mut io.storage),
             Input::Installed(mark) => rules::persist_install(*mark, replication, &mut io.storage),
             Input::Nothing | Input::Proposals(_) | Input::Membership(_) => {}
         }
@@ -196,7 +200,7 @@ impl Group {
                     self.writes.waiters.open(id, proposed);
                 }
             }
-            Input::Nothing | Input::Records(_) | Input::Installed(_) => {}
+            Input::Nothing | Input::Records(_) | Input::CutAfter(_) | Input::Installed(_) => {}
         }
     }
 
@@ -613,7 +617,7 @@ impl Group {
     /// leader whose send window is full would wait for an election timeout.
     fn ask_for_refused(&mut self, io: &mut Io) {
         let Some(refused) = self.replication.refused else { return };
-        if !io.storage.has_space_to_follow(self.id(), refused.bytes) {
+        if !io.storage.has_space_to_follow(self.id(), refused.offered) {
             return;
         }
         self.replication.refused = None;
@@ -741,6 +745,7 @@ impl Group {
     /// finished snapshot files.
     pub(crate) fn close(mut self, io: &mut Io) -> Vec<Index> {
         self.stop_leading(io);
+        io.tails.release(&mut self.replication.claim);
         self.read_server(io).close();
         if let Some((requester, reply)) = self.leadership.close() {
             io.reply_admin(requester, &reply);

@@ -10,6 +10,7 @@ use ringraft_tools::{ports, status};
 use serde_json::Value;
 
 use crate::harness::{TestCluster, binary, eventually, ringraft, shape, temp_dir, text};
+use crate::machines::LoneNode;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -156,7 +157,7 @@ fn a_node_takes_the_placement_of_the_others_and_gets_its_groups() {
     assert!(!scratch.path().join("data").exists(), "nothing is made before");
 
     expect(&preparing(scratch.path(), &seed, &[]).output().expect("it runs"), 0, "node 4 has joined");
-    let _node = start(scratch.path());
+    let _node = LoneNode(start(scratch.path()));
     expect(&ringraft(&["wait", "--settled", "--timeout-ms=60000", "--addr", &seed]), 0, "settled");
     let shards = serde_json::from_str::<Value>(&text(&ringraft(&["status", "--json", "--addr", &seed]))).expect("JSON");
     let joined = &shards["shards"][3];
@@ -183,7 +184,7 @@ fn a_file_needs_the_placement_of_the_cluster_but_not_its_factor() {
     assert!(!join("placement = 'ring'\nreplication_factor = 3").status.success(), "a stated factor must be right");
     expect(&join("placement = 'ring'"), 0, "node 2 has joined");
 
-    let _node = start(scratch.path());
+    let _node = LoneNode(start(scratch.path()));
     wait_for_active(&seed, &[1, 2]);
     assert_eq!(status::shard(&address).expect("it answers").replication_factor, 5);
 }

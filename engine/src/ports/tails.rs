@@ -36,10 +36,7 @@ const FILE_BYTES_MAX: u64 = 64 << 20;
 /// A file is divided into at least this many parts. One part then also fits into a follower's file of half the size.
 const PARTS_MIN: usize = 3;
 
-/// A file is divided into at most this many parts, so that a part is no smaller than the default `inflight_bytes_max`.
-const PARTS_MAX: usize = 8;
-
-/// The short tails of a shard together have 1/`SHORT_PARTS` of a file. That fits beside the parts of seven other nodes.
+/// The short tails of a shard together have 1/`SHORT_PARTS` of a file. That fits beside the parts of 63 other nodes.
 const SHORT_PARTS: u64 = 64;
 
 /// The bytes that each of some followers lacks.
@@ -100,7 +97,7 @@ impl Tails {
         }
 
         // The leader has no account, so it always counts. Its own log is asked when the entry is appended.
-        let part_bytes = self.file_bytes / nodes.clamp(PARTS_MIN, PARTS_MAX) as u64;
+        let part_bytes = self.file_bytes / nodes.max(PARTS_MIN) as u64;
         core.membership().has_quorum(|voter| rules::has_room_for_tail(self.lacked.of(voter), entry_bytes, part_bytes))
     }
 

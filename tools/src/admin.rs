@@ -13,7 +13,7 @@ use ringraft_client::AdminError;
 use ringraft_client::blocking::ShardConnection;
 use ringraft_client::tokio::Connector;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
-use ringraft_net::wire::{self, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
+use ringraft_net::wire::{self, AdminCommand, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
 use crate::{credentials, greeting, status};
 
@@ -208,6 +208,9 @@ impl Goal {
     /// The goals of a membership change; empty for other requests.
     #[must_use]
     pub fn of(request: &AdminRequest) -> Vec<Self> {
+        if let AdminCommand::KeepNode(node) = AdminCommand::of(request.clone(), |_| false) {
+            return vec![Self::Active(node)];
+        }
         match request {
             AdminRequest::AddNode { node, .. } => vec![Self::Active(*node)],
             AdminRequest::RemoveNode { node } => vec![Self::Removed(*node)],

@@ -99,6 +99,7 @@ pub fn change(request: &AdminRequest) -> Option<String> {
         AdminCommand::BeginResharding(shards) => format!("change the number of shards to {shards}"),
         AdminCommand::EndResharding => String::from("end the change of the number of shards"),
         AdminCommand::ReplicationFactor(factor) => format!("change the replication factor to {factor}"),
+        AdminCommand::KeepNode(node) => format!("take back the removal of node {node}"),
         AdminCommand::Plain(request) => return plain_change(&request),
     })
 }

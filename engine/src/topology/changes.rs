@@ -10,10 +10,7 @@
 //!                       └──────────────────────── remove, replace ───────────────────────^
 //! ```
 //!
-//! Adding a leaving node again, at its addresses and without an instance, takes its removal back.
-//!
-//! Groups are moved by the controller, with one exception: a replaced node's groups are given to the new one at once,
-//! unless the cluster has zones, because the zone of the new one is not known yet.
+//! `keep` takes a removal back. Groups are moved by the controller, which gives those of a replaced node to the new one.
 //! Removing the new one while it is joining takes the replacement back: the old one is active again, with its groups.
 //!
 //! A *seat* is a node's identity on the hash ring, which decides its groups. An *instance* identifies its data
@@ -47,6 +44,12 @@ pub enum ChangeError {
          then add it as a new node with a new id"
     )]
     Leaving {
+        /// The id.
+        id: u64,
+    },
+    /// The removal of the node has ended.
+    #[error("the removal of node {id} is complete, and cannot be taken back: let its machine join as a new node")]
+    Gone {
         /// The id.
         id: u64,
     },
@@ -113,8 +116,7 @@ impl ChangeError {
 }
 
 impl Topology {
-    /// Adds a node, or updates the addresses and instance of an existing one. An `instance` of 0 means unknown. Without
-    /// an instance, a leaving node stays.
+    /// Adds a node, or updates the addresses and instance of an existing one. An `instance` of 0 means unknown.
     ///
     /// # Errors
     /// The id is or was used by another node, or the node cannot be part of this cluster.
@@ -122,14 +124,6 @@ impl Topology {
         self.refuse_removed(id)?;
         let mut next = self.clone();
         match self.position_of(id) {
-            // Only an operator names no instance. A node that repeats its `join` must not undo its own removal.
-            Some(position) if instance == 0 && self.nodes[position].is_leaving_from(addresses) => {
-                let seat = self.nodes[position].seat;
-                if let Some(new) = self.placeable().find(|node| node.seat == seat) {
-                    return Err(ChangeError::Replaced { id: id.0, new: new.id.0 });
-                }
-                next.nodes[position].state = NodeState::Active;
-            }
             Some(position) => next.nodes[position] = self.nodes[position].presented(addresses, instance)?,
             None => next.insert(id, id.0, addresses, instance)?,
         }
@@ -158,6 +152,28 @@ impl Topology {
         self.changed(next)
     }
 
+    /// Takes back the removal of a node.
+    ///
+    /// # Errors
+    /// There is no such node, its removal is complete, or another node replaces it.
+    pub fn keep(&self, id: NodeId) -> Result<Option<Self>, ChangeError> {
+        if self.removed.binary_search(&id.0).is_ok() {
+            return Err(ChangeError::Gone { id: id.0 });
+        }
+        let position = self.known_position(id)?;
+        let node = &self.nodes[position];
+        if node.is_placeable() {
+            return Ok(None);
+        }
+        if let Some(new) = self.placeable().find(|new| new.seat == node.seat) {
+            return Err(ChangeError::Replaced { id: id.0, new: new.id.0 });
+        }
+
+        let mut next = self.clone();
+        next.nodes[position].state = NodeState::Active;
+        self.changed(next)
+    }
+
     /// The position of the node whose seat a joining node takes over, while that node is still there. If the seat was
     /// handed on several times, it is the one with the lowest id.
     pub(super) fn replaced_by(&self, new: &NodeRecord) -> Option<usize> {
@@ -179,7 +195,7 @@ impl Topology {
         }
     }
 
-    /// Replaces `old` with a new node, which takes over all its placements. `old` is marked as leaving.
+    /// Replaces `old` with a new node, which takes over its seat. `old` is marked as leaving.
     ///
     /// # Errors
     /// There is no node `old`, or the replacement is not new.
@@ -202,9 +218,6 @@ impl Topology {
         let seat = former.seat;
         let seat = if self.placeable().any(|node| node.seat == seat && node.id != old) { id.0 } else { seat };
         next.insert(id, seat, addresses, instance)?;
-        if self.zones.is_empty() {
-            next.hand_over(old, id);
-        }
         self.changed(next)
     }
 
@@ -221,11 +234,6 @@ impl Topology {
             if former.is_placeable() {
                 return Err(ChangeError::NotNew { id: node.id.0, old: old.0 });
             }
-        }
-
-        // A late retry must not take back the removal of the new node.
-        if instance == 0 && !node.is_placeable() {
-            return Err(ChangeError::Leaving { id: node.id.0 });
         }
         self.add(node.id, addresses, instance)
     }
@@ -279,10 +287,6 @@ impl Topology {
 }
 
 impl NodeRecord {
-    fn is_leaving_from(&self, addresses: &[String]) -> bool {
-        self.state == NodeState::Leaving && self.addresses == addresses
-    }
-
     /// The updated record when a node asks to be added under this existing id. Fails if it may be a different node.
     fn presented(&self, addresses: &[String], instance: u64) -> Result<Self, ChangeError> {
         let id = self.id.0;

@@ -4,14 +4,12 @@
 //! up on one disk. Only the leader of group 0 knows which nodes work and how large the groups are, and every request reaches
 //! it, whichever interface has sent it. So it asks here before it writes a change.
 //!
-//! Invariants:
-//! - A change that only adds a node, or takes a removal back, is never refused. It may be the way out.
-//! - The room is judged by the planner that will make the moves, in one pass over the groups.
+//! Invariant: the room is judged by the planner that will make the moves, in one pass over the groups.
 
 use std::collections::BTreeSet;
 
 use ringraft_net::wire::Size;
-use ringraft_raft::{GroupId, NodeId};
+use ringraft_raft::GroupId;
 
 use super::layout::Layout;
 use super::node_set::NodeSet;
@@ -20,14 +18,6 @@ use super::reports::{ControllerView, GroupReport, LeaderRules, LiveNode};
 use super::room::Room;
 use super::{PlacementRules, Topology};
 use crate::cluster_health::{lost_majority, nodes_named};
-
-impl Topology {
-    /// Whether the change to `next` takes replicas from nodes, or gives groups more. Only such a change needs the check.
-    pub(crate) fn needs_check(&self, next: &Self) -> bool {
-        let leaves = |id: NodeId| next.node(id).is_some_and(|node| !node.is_placeable());
-        next.replication_factor != self.replication_factor || self.placeable().any(|node| leaves(node.id))
-    }
-}
 
 /// Checks that the change from `before` to `next` can finish, and leaves the groups their copies. The error says what to
 /// do instead.
@@ -41,7 +31,8 @@ pub(crate) fn check_change(
     let rules = LeaderRules::default();
     check_majorities(&ControllerView::new(before, reports, working, &rules))?;
 
-    // A replacement brings its own room, and a lower factor needs none.
+    // The room of a replacement is not known before it runs, and the planner then gives it only what fits. A lower factor
+    // needs no room.
     let loses_node = next.placeable().count() < before.placeable().count();
     let rises = next.replication_factor > before.replication_factor;
     if !loses_node && !rises {

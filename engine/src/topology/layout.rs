@@ -81,7 +81,9 @@ pub(super) struct Layout<'a> {
     /// The nodes whose groups the others take over.
     pub(super) lost: NodeSet,
     pub(super) drained: NodeSet,
-    /// The nodes that join in place of another one, and do not run yet.
+    /// The nodes that join in place of another one.
+    pub(super) heirs: NodeSet,
+    /// Those of them that do not run yet.
     pub(super) awaited: NodeSet,
     /// The number of voters that group 0 should have if there are enough nodes.
     pub(super) control_voters_max: usize,
@@ -107,7 +109,7 @@ impl<'a> Layout<'a> {
         let lost = topology.set_where(|node| absences.is_lost(node.id)) - drained;
 
         let alive = topology.set_where(|node| view.is_alive(node.id));
-        let replacing = topology.set_where(|node| topology.replaced_by(node).is_some());
+        let heirs = topology.set_where(|node| topology.replaced_by(node).is_some());
         let control_voters_max =
             if placing.has_older_member { CONTROL_VOTERS } else { topology.voters_max(CONTROL_GROUP) };
         Self {
@@ -120,7 +122,8 @@ impl<'a> Layout<'a> {
             out: topology.set_where(|node| absences.is_out(node.id)),
             lost,
             drained,
-            awaited: replacing - alive - lost,
+            heirs,
+            awaited: heirs - alive - lost,
             control_voters_max,
             placements,
             loads,

@@ -174,6 +174,11 @@ impl<'a> Planner<'a> {
         // A spare node is worth more to a lost replica than to one that is leaving, and may still work.
         self.replace_lost(&mut draft);
 
+        // With zones, a new node may be in another zone than the one that it replaces, and is a candidate like any other.
+        if self.layout.topology.zones.is_empty() {
+            self.inherit(&mut draft);
+        }
+
         while draft.replicas.len() < size {
             let Some(node) = self.node_to_add(&mut draft) else {
                 self.hold(&mut draft);
@@ -207,6 +212,26 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Gives the replica of a replaced node to its heir, if that has room. So no group is copied twice.
+    fn inherit(&self, draft: &mut Draft) {
+        let layout = self.layout;
+        let nodes = &layout.topology.nodes;
+        let leaving = layout.placements[draft.group] - layout.staying;
+        for heir in (layout.heirs - draft.replicas).iter() {
+            let Some(former) = leaving.iter().find(|former| nodes[*former].seat == nodes[heir].seat) else { continue };
+            if draft.replicas.len() >= draft.size {
+                return;
+            }
+
+            if self.room.takers(draft.group, layout.heirs & (layout.alive - layout.out)).contains(heir) {
+                draft.replicas = draft.replicas.with(heir);
+            } else if layout.awaited.contains(heir) && !layout.lost.contains(former) {
+                draft.replicas = draft.replicas.with(former);
+                draft.is_held = true;
+            }
+        }
+    }
+
     /// The node that takes over the replica on `lost`, in a group that has these `replicas`.
     fn stand_in(&self, group: usize, replicas: NodeSet, lost: usize) -> Result<usize, Obstacle> {
         if !self.view.has_live_majority(self.layout.topology.replicas(GroupId(group as u32))) {
@@ -215,7 +240,8 @@ impl<'a> Planner<'a> {
 
         let spare = self.layout.open() - replicas;
         if spare.is_empty() {
-            return Err(Obstacle::NoSpareNode);
+            let full = (self.layout.staying & self.layout.alive & self.layout.out) - replicas;
+            return Err(if full.is_empty() { Obstacle::NoSpareNode } else { Obstacle::NoRoom });
         }
 
         let safe = rules::takers_for_rebuild(spare, self.layout.zones.safe_takers(spare, replicas, lost));

@@ -21,6 +21,8 @@ const UNPIN: u64 = u64::MAX;
 const SHARDS: &str = "shards";
 /// The same for a change of the replication factor.
 const REPLICAS: &str = "replicas";
+/// The same for a removal that is taken back.
+const KEEP: &str = "keep";
 
 /// An operator's command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +39,8 @@ pub enum AdminCommand {
     EndResharding,
     /// Gives each group this many replicas.
     ReplicationFactor(u32),
+    /// Takes back the removal of this node.
+    KeepNode(u64),
     /// An ordinary request that encodes none of the commands above.
     Plain(AdminRequest),
 }
@@ -61,6 +65,7 @@ impl AdminCommand {
             {
                 Self::ReplicationFactor(factor as u32)
             }
+            AdminRequest::AddNode { node: 0, addresses, instance: node } if addresses == [KEEP] => Self::KeepNode(node),
             plain => Self::Plain(plain),
         }
     }
@@ -76,6 +81,7 @@ impl AdminCommand {
             Self::BeginResharding(shards) => of(SHARDS, shards.into()),
             Self::EndResharding => of(SHARDS, 0),
             Self::ReplicationFactor(factor) => of(REPLICAS, factor.into()),
+            Self::KeepNode(node) => of(KEEP, node),
             Self::Plain(request) => request,
         }
     }
@@ -129,6 +135,7 @@ mod tests {
                 AdminCommand::ReplicationFactor(5),
                 AdminRequest::AddNode { node: 0, addresses: vec!["replicas".into()], instance: 5 },
             ),
+            (AdminCommand::KeepNode(4), AdminRequest::AddNode { node: 0, addresses: vec!["keep".into()], instance: 4 }),
             (AdminCommand::Plain(of_shards(1 << 16)), of_shards(1 << 16)),
         ] {
             assert_eq!(command.clone().request(), request);

@@ -5,6 +5,8 @@
 use std::sync::atomic::AtomicBool;
 use std::thread;
 
+use ringraft_raft::NodeId;
+use ringraft_tools::admin::TopologyPoller;
 use ringraft_tools::status;
 
 use crate::harness::{START_TIMEOUT, TestCluster, eventually};
@@ -100,4 +102,13 @@ fn a_lost_majority_is_said_once_with_its_remedy() {
             "{said}"
         );
     }
+}
+
+#[test]
+fn the_cluster_has_recorded_a_drain_when_the_command_returns() {
+    let cluster = TestCluster::start(&even_shape(4));
+    says(&cluster, &[1, 2], 0, &["node", "drain", "4", "--timeout-ms=60000"]);
+
+    let mut poller = TopologyPoller::new(&cluster.file().addresses());
+    assert!(poller.look().unwrap().topology.is_drained(NodeId(4)));
 }

@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ringraft_net::condition::Reason;
 use ringraft_net::wire::HealthReport;
 use ringraft_raft::NodeId;
 
@@ -32,11 +33,12 @@ pub(super) fn observe(absences: &mut Absences, known: &KnownGroups, gossip: &Gos
         let serves_here = is_working && verdict(node, gossip, shard).may_serve;
 
         // The leaders of one shard do not know that the disk of another one hangs.
-        let may_serve = Verdict::of(gossip.condition(node).unwrap_or_default()).may_serve;
-        let serves = serves_here || (may_serve && vouched_for.contains(&node));
+        let condition = gossip.condition(node).unwrap_or_default();
+        let serves = serves_here || (Verdict::of(condition).may_serve && vouched_for.contains(&node));
 
+        // The health is that of shard 0. The condition also tells if the log of another shard is full.
         let is_full = |health: &HealthReport| health.free_memory_bytes <= 0 || health.free_space_bytes <= 0;
-        let takes_replicas = is_working && !health(node, shard).is_some_and(is_full);
+        let takes_replicas = is_working && !condition.has(Reason::Full) && !health(node, shard).is_some_and(is_full);
         seen.insert(node, Observation { serves, takes_replicas });
     }
 

@@ -66,6 +66,7 @@ const CHANGES_MAX: usize = 16;
 pub(in crate::shard) enum TopologyChange {
     Add { node: NodeId, addresses: Vec<String>, instance: u64 },
     Remove { node: NodeId },
+    Keep { node: NodeId },
     Replace { old: NodeId, node: NodeId, addresses: Vec<String>, instance: u64 },
     BeginResharding { shards: u16 },
     EndResharding,
@@ -83,11 +84,18 @@ impl TopologyChange {
         ))
     }
 
+    /// Whether the change takes replicas from nodes, or gives groups more. One that only adds a node, or takes a removal
+    /// back, is never refused: it may be the way out.
+    fn needs_check(&self) -> bool {
+        matches!(self, Self::Remove { .. } | Self::Replace { .. } | Self::ReplicationFactor { .. })
+    }
+
     /// The topology after this change; `None` if the change is already in effect.
     fn apply(&self, topology: &Topology) -> Result<Option<Topology>, ChangeError> {
         match self {
             Self::Add { node, addresses, instance } => topology.add(*node, addresses, *instance),
             Self::Remove { node } => topology.remove(*node),
+            Self::Keep { node } => topology.keep(*node),
             Self::Replace { old, node, addresses, instance } => topology.replace(*old, *node, addresses, *instance),
             Self::BeginResharding { shards } => topology.begin_resharding(*shards),
             Self::EndResharding => topology.end_resharding(),
@@ -239,7 +247,7 @@ impl Lead {
         let next = first.change.apply(topology).ok()??;
 
         let mut objection = None;
-        if topology.needs_check(&next) {
+        if first.change.needs_check() {
             if !first.has_listened(shard.settings) {
                 return None;
             }

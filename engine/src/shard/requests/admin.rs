@@ -46,6 +46,7 @@ impl Shard {
             AdminCommand::BeginResharding(shards) => TopologyChange::BeginResharding { shards },
             AdminCommand::EndResharding => TopologyChange::EndResharding,
             AdminCommand::ReplicationFactor(factor) => TopologyChange::ReplicationFactor { factor },
+            AdminCommand::KeepNode(node) => TopologyChange::Keep { node: NodeId(node) },
             Plain(AdminRequest::Access) => return control.ask_users(None, requester, shard),
             Plain(AdminRequest::SetAccess { text }) => return control.ask_users(Some(text), requester, shard),
             Plain(AdminRequest::Transfer { group, to })

@@ -1,9 +1,10 @@
 //! Tests adding, removing and replacing nodes: accepted changes, refusals and their messages, and idempotence.
 
 use super::{addresses, cluster, ids};
-use crate::topology::{ChangeError, NODE_ID_MAX, NodeState, Topology, TopologyError};
+use crate::topology::{ChangeError, NODE_ID_MAX, NodeState, Placement, PlanBounds, Topology, TopologyError, plan};
 use ringraft_raft::{GroupId, NodeId};
 
+const BOUNDS: PlanBounds = PlanBounds { moves_max: 4, transfers_max: 0 };
 const NEW: NodeId = NodeId(9);
 
 fn at(id: u64) -> Vec<String> {
@@ -128,14 +129,13 @@ fn a_replacement_takes_over_groups_seat_and_even_addresses() {
     let node = next.node(NEW).expect("there");
     assert_eq!((node.state, node.seat, node.instance), (NodeState::Joining, 3, 5));
     assert_eq!(state(&next, 3), Some(NodeState::Leaving));
+    let at_rest = next.clone().at_rest(Some(Placement::Ring));
     for group in (0..40).map(GroupId) {
         let swap = |node: &NodeId| if *node == old { NEW } else { *node };
         let mut expected: Vec<NodeId> = before.replicas(group).iter().map(swap).collect();
         expected.sort_unstable();
-        assert_eq!(next.replicas(group), expected);
+        assert_eq!(at_rest.replicas(group), expected);
     }
-    let wanted = next.placements_of_ring(40);
-    assert!((0..40).all(|group| next.replicas(GroupId(group)) == wanted[group as usize]), "the ring wants no more");
     assert_eq!(next.replace(old, NEW, &at(3), 5), Ok(None), "asked again");
     assert_eq!(next.replace(old, NEW, &at(3), 6), Err(ChangeError::OtherInstance { id: 9 }));
 }
@@ -144,7 +144,7 @@ fn a_replacement_takes_over_groups_seat_and_even_addresses() {
 fn even_the_only_node_can_be_replaced() {
     let before = cluster(&[1], 3, 3);
     let next = granted(&before, before.replace(NodeId(1), NEW, &at(9), 5));
-    assert_eq!(next.replicas(GroupId(2)), [NEW]);
+    assert_eq!(next.at_rest(Some(Placement::Even)).replicas(GroupId(2)), [NEW]);
 }
 
 #[test]
@@ -162,7 +162,12 @@ fn who_replaces_one_that_was_leaving_gets_what_is_left_of_it() {
     let leaving = granted(&before, before.remove(NodeId(2)));
     let first = granted(&leaving, leaving.replace(NodeId(2), NEW, &at(9), 5));
     assert_eq!(first.node(NEW).map(|node| node.seat), Some(2));
-    assert!((0..8).all(|group| !first.replicas(GroupId(group)).contains(&NodeId(2))));
+    let at_rest = first.clone().at_rest(Some(Placement::Ring));
+    assert!(
+        (0..8)
+            .map(GroupId)
+            .all(|group| at_rest.replicas(group).contains(&NEW) == before.replicas(group).contains(&NodeId(2)))
+    );
     let second = granted(&first, first.replace(NodeId(2), NodeId(10), &at(10), 6));
     assert_eq!(second.node(NodeId(10)).map(|node| node.seat), Some(10), "the seat is taken");
     let third = granted(&first, first.replace(NEW, NodeId(10), &at(10), 6));
@@ -174,6 +179,8 @@ fn removing_a_replacement_that_is_joining_takes_the_replacement_back() {
     for nodes in [&[3][..], &[1, 2, 3], &[1, 2, 3, 4, 5, 6, 7]] {
         let before = cluster(nodes, 40, 3);
         let replacing = granted(&before, before.replace(NodeId(3), NEW, &at(3), 5));
+        let planned = plan(&replacing, &replacing.settled_reports(), &replacing.all_alive(), BOUNDS).next;
+        let replacing = planned.expect("the groups begin to move");
         let back = granted(&replacing, replacing.remove(NEW));
         assert_eq!((state(&back, 3), state(&back, 9)), (Some(NodeState::Active), Some(NodeState::Leaving)));
         assert!((0..40).map(GroupId).all(|group| back.replicas(group) == before.replicas(group)));

@@ -15,7 +15,6 @@ fn settled(nodes: u64, factor: u32) -> Model {
 /// The refusal of a change, or the empty text.
 fn refusal(model: &Model, next: Result<Option<Topology>, ChangeError>) -> String {
     let next = next.unwrap().unwrap();
-    assert!(model.topology.needs_check(&next));
     check_change(&model.topology, &next, &model.reports(), &model.alive(), &model.placing).err().unwrap_or_default()
 }
 
@@ -100,23 +99,22 @@ fn no_change_is_accepted_that_a_group_without_a_majority_could_not_make() {
 fn a_removal_is_taken_back_by_an_operator_until_it_is_done() {
     let mut model = settled(5, 3);
     let shares = model.loads();
-    let keep = |model: &Model, instance| model.topology.add(NodeId(5), &addresses(5, 1), instance);
+    let keep = |model: &Model| model.topology.keep(NodeId(5));
+    assert_eq!(keep(&model), Ok(None), "it is not leaving");
 
     model.remove(5);
     model.change(model.next());
-    assert_eq!(keep(&model, 77), Err(ChangeError::Leaving { id: 5 }), "a node cannot keep itself");
-    let kept = keep(&model, 0).unwrap().unwrap();
-    assert!(!model.topology.needs_check(&kept));
+    let kept = keep(&model).unwrap().unwrap();
 
     let mut undone = Model { topology: kept, ..model.clone() };
     undone.settle();
     assert_eq!((undone.state(5), undone.loads()), (Some(NodeState::Active), shares));
 
     model.settle();
-    assert_eq!(keep(&model, 0), Err(ChangeError::Removed { id: 5 }));
+    assert_eq!(keep(&model), Err(ChangeError::Gone { id: 5 }));
 
     undone.change(undone.topology.replace(NodeId(5), NodeId(6), &addresses(6, 1), 0).unwrap());
-    assert_eq!(keep(&undone, 0), Err(ChangeError::Replaced { id: 5, new: 6 }));
+    assert_eq!(keep(&undone), Err(ChangeError::Replaced { id: 5, new: 6 }));
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use super::{addresses, cluster, ids};
 use crate::topology::{
-    CONTROL_GROUP, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer, Topology, plan,
+    CONTROL_GROUP, CONTROL_VOTERS, ControllerPlan, GroupReport, LiveNode, NodeState, PlanBounds, PlannedTransfer,
+    Topology, plan,
 };
 use ringraft_raft::{GroupId, Membership, NodeId};
 
@@ -67,7 +68,7 @@ fn a_few_groups_move_at_once_and_only_to_where_the_ring_wants_them() {
     assert_eq!(next.epoch(), topology.epoch() + 1);
     let moved = moved(&topology, &next);
     assert_eq!(moved.iter().filter(|group| **group != CONTROL_GROUP).count(), BOUNDS.moves_max);
-    let wanted = topology.placements_of_ring(40);
+    let wanted = topology.placements_of_ring(40, CONTROL_VOTERS);
     assert!(moved.iter().all(|group| next.replicas(*group) == wanted[group.0 as usize]));
     assert!(moved.contains(&CONTROL_GROUP), "four voters become five");
 }
@@ -152,7 +153,9 @@ fn reports_of_groups_that_are_not_are_passed_over() {
 #[test]
 fn a_node_is_active_when_it_has_all_it_is_to_have() {
     let before = cluster(&[1, 2, 3], 3, 3);
-    let topology = before.replace(NodeId(3), NEW, &addresses(9, 1), 5).expect("granted").expect("a change");
+    let replacing = before.replace(NodeId(3), NEW, &addresses(9, 1), 5).expect("granted").expect("a change");
+    let topology = plan(&replacing, &settled(&replacing), &live(&[1, 2, 9]), BOUNDS).next.expect("the groups move");
+    assert_eq!(state(&topology, NEW), Some(NodeState::Joining));
     let becomes_active = |reports: &[GroupReport], alive: &[LiveNode]| {
         let next = plan(&topology, reports, alive, BOUNDS).next;
         next.is_some_and(|next| state(&next, NEW) == Some(NodeState::Active))

@@ -287,7 +287,7 @@ impl World {
     }
 
     fn check_rest(&self) {
-        let wanted = self.topology.placements_of_ring(self.topology.groups());
+        let wanted = self.topology.placements_of_ring(self.topology.groups(), CONTROL_VOTERS);
         assert!(self.topology.nodes().iter().all(|node| node.state == NodeState::Active), "{:?}", self.topology);
         let mut led = vec![0_usize; self.topology.nodes().len()];
         for (slot, group) in self.groups.iter().enumerate() {

@@ -1,6 +1,7 @@
 //! Tests the placement `even`: its rule, and its properties for random clusters and histories.
 
 use proptest::prelude::*;
+use ringraft_net::wire::Size;
 use ringraft_raft::{GroupId, NodeId};
 
 use super::model::Model;
@@ -86,7 +87,7 @@ fn nodes_that_all_have_to_give_first_do_not_wait_for_each_other() {
     // Node 3 has no room, so the other two stay above their shares.
     let mut model = Model::new(3, 13, 2, 1);
     model.place(&[&[1_u64][..], &[2]].repeat(6));
-    model.placing.room.insert(NodeId(3), 0);
+    model.placing.room.insert(NodeId(3), Size::default());
     model.settle();
     assert_eq!(model.cores(), [[3, 3, 0], [3, 3, 0]]);
 }

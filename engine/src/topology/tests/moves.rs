@@ -108,21 +108,41 @@ fn a_lower_factor_that_was_to_keep_a_node_that_has_died_is_planned_again() {
     }
 }
 
-#[test]
-fn a_replacement_that_does_not_run_yet_keeps_its_groups_until_it_is_lost() {
+/// Five nodes, of which node 1 is being replaced by node 6.
+fn replacing(placement: Placement) -> Model {
     let mut model = Model::new(5, 25, 4, 3);
+    model.placing.placement = Some(placement);
     model.settle();
-    let before = model.topology.clone();
-    model.change(before.replace(NodeId(1), NodeId(6), &addresses(6, 4), 0).unwrap());
-    model.held_up = model.moved(&before).into_iter().map(|group| (group, before.replicas(group).to_vec())).collect();
-    model.dead.push(NodeId(6));
+    model.change(model.topology.replace(NodeId(1), NodeId(6), &addresses(6, 4), 0).unwrap());
+    model
+}
 
-    model.pass(REBUILD_AFTER_S - 1);
-    assert_eq!(model.take_back(), 0);
-    model.pass(1);
-    model.take_back();
-    model.settle();
-    assert_eq!((model.state(1), model.loads()[4]), (None, 0));
+#[test]
+fn the_groups_wait_for_a_replacement_that_does_not_run_yet_until_it_is_lost() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = replacing(placement);
+        model.dead.push(NodeId(6));
+        model.pass(REBUILD_AFTER_S - 1);
+        assert_eq!(model.settle(), 0);
+
+        model.pass(1);
+        model.settle();
+        assert_eq!((model.state(1), model.loads()[4]), (None, 0));
+    }
+}
+
+#[test]
+fn a_replacement_inherits_all_groups_at_once_but_only_those_that_fit() {
+    for placement in [Placement::Ring, Placement::Even] {
+        let mut model = replacing(placement);
+        let share = model.loads()[0];
+        let mut small = model.clone();
+        assert_eq!((model.begin(), model.loads()[5]), (share, share));
+
+        small.set_room(6, 5);
+        while small.begin() > 0 {}
+        assert_eq!(small.loads()[5], 5);
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use ringraft_raft::NodeId;
 
 use super::ids;
 use super::model::{Model, REBUILD_AFTER_S};
-use crate::topology::{CONTROL_GROUP, NodeState, Placement};
+use crate::topology::{CONTROL_GROUP, NodeState, Observation, Placement};
 
 /// Settled nodes with three replicas of 24 groups beside group 0.
 fn settled(nodes: u64, placement: Placement, zones: &[&str]) -> Model {
@@ -151,4 +151,16 @@ proptest! {
             });
         }
     }
+}
+
+#[test]
+fn a_spare_node_that_is_full_is_named_as_lacking_room() {
+    let mut model = Model::new(4, 13, 1, 3);
+    model.settle();
+    model.lose(&[4]);
+    let full = |id: u64| (NodeId(id), Observation { serves: id != 4, takes_replicas: false });
+    for _ in 0..5 {
+        model.placing.absences.observe(&(1..=4).map(full).collect(), 1_000, 1_000 * REBUILD_AFTER_S);
+    }
+    assert_eq!(model.outlook().absences[0].kept_for, Some(Obstacle::NoRoom));
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::{addresses, cluster, load_of};
-use crate::topology::{GroupReport, LiveNode, NodeState, PlanBounds, Topology, plan};
+use crate::topology::{CONTROL_VOTERS, GroupReport, LiveNode, NodeState, PlanBounds, Topology, plan};
 use ringraft_raft::{GroupId, NodeId};
 
 pub(super) const ZONES: [&str; 5] = ["", "a", "b", "c", "d"];
@@ -108,7 +108,7 @@ proptest! {
         }
         prop_assert!(topology.nodes().iter().all(|node| node.state == NodeState::Active));
         if topology.zones.is_empty() {
-            prop_assert_eq!(&topology.placements, &topology.placements_of_ring(groups));
+            prop_assert_eq!(&topology.placements, &topology.placements_of_ring(groups, CONTROL_VOTERS));
         }
         let size = topology.nodes().len().min(factor as usize);
         for replicas in &topology.placements {

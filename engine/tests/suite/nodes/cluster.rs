@@ -138,6 +138,10 @@ impl Node {
         Some(self.process.as_ref()?.shards[0].shard.topology())
     }
 
+    pub(crate) fn board(&mut self) -> &mut NodeBoard {
+        &mut self.process.as_mut().expect("it runs").board
+    }
+
     pub(crate) fn shard(&mut self, number: usize) -> &mut Shard {
         &mut self.process.as_mut().expect("it runs").shards[number].shard
     }

@@ -1,7 +1,7 @@
 //! Whole nodes find out that another one is lost, and agree on it whichever of them leads group 0.
 
 use ringraft_engine::topology::Topology;
-use ringraft_net::wire::AdminCommand;
+use ringraft_net::wire::{AdminCommand, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
 
 use super::cluster::{GROUPS, REBUILD_TICKS, SHARDS, TestCluster, addresses};
@@ -73,6 +73,35 @@ fn a_node_is_lost_if_the_disk_of_any_of_its_shards_hangs() {
     cluster.write(2);
     cluster.tick(REBUILD_TICKS + 2 * MOVES_TICKS);
     assert_eq!(groups_on(&cluster, 5), 0);
+}
+
+#[test]
+fn a_node_gets_no_groups_of_a_lost_one_while_the_disk_of_its_second_shard_is_full() {
+    let mut cluster = rebuilding();
+    let share = groups_on(&cluster, 4);
+    cluster.node(4).board().resources_mut().volume_bytes = vec![1 << 40, 1 << 20];
+    cluster.crash(5);
+    cluster.tick(REBUILD_TICKS + MOVES_TICKS);
+    assert_eq!(groups_on(&cluster, 5), 0);
+    assert!(groups_on(&cluster, 4) <= share);
+}
+
+#[test]
+fn a_node_that_is_leaving_already_is_not_replaced_without_a_majority() {
+    let mut cluster = rebuilding();
+    let voters = cluster.newest().replicas(GroupId(1)).to_vec();
+    cluster.crash(voters[0].0);
+    cluster.change(&AdminRequest::RemoveNode { node: voters[0].0 });
+    cluster.crash(voters[1].0);
+    cluster.tick(50);
+
+    let replace = AdminRequest::ReplaceNode { old: voters[0].0, node: 6, addresses: addresses(6), instance: 0 };
+    let leader = cluster.leader(0);
+    let reply = cluster.administrate(leader, 0, &replace);
+    assert!(
+        matches!(&reply, AdminReply::Refused { message, .. } if message.contains("lost the majority")),
+        "{reply:?}"
+    );
 }
 
 #[test]

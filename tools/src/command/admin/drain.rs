@@ -9,7 +9,9 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_net::wire::{AdminCommand, AdminReply};
-use ringraft_tools::{admin, status};
+use ringraft_raft::NodeId;
+use ringraft_tools::admin::{self, TopologyPoller};
+use ringraft_tools::status;
 use serde_json::json;
 
 use super::change::{refused, unconfirmed};
@@ -28,6 +30,9 @@ Exit code 1: the node has refused or does not reply, or it is drained but still 
 
 /// The pause between two polls of the node's status.
 const PAUSE: Duration = Duration::from_millis(100);
+
+/// The node's next report and the next plan take a second each.
+const RECORD_WITHIN: Duration = Duration::from_secs(5);
 
 /// Makes a node hand over the groups that it leads, and get no others; no request is lost.
 #[derive(Debug, Args)]
@@ -71,6 +76,14 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
     if !is_stored {
         bail!("node {node} has not stored the change, and may forget it at a restart: see its log, and try again");
     }
+    if !is_recorded_soon(target, node, !undo)? {
+        eprintln!(
+            "ringraft: warning: the other nodes have not recorded this yet. They cannot without a leader of group 0, during \
+             an upgrade, or during a change of shards. If node {node} stops now, they may go by its former state when they \
+             decide whether it is lost"
+        );
+    }
+
     let is_done = undo || led.is_empty();
     if target.json {
         println!("{}", json!({ "node": node, "drained": !undo, "leads": led }));
@@ -86,6 +99,19 @@ pub(super) fn run(&Drain { node, undo, ref target }: &Drain) -> Result<CommandOu
         );
     }
     Ok(CommandOutcome::of(is_done))
+}
+
+/// Waits until the topology says whether the node is drained. A node that stopped sooner could count as lost.
+fn is_recorded_soon(target: &ClusterArgs, node: u64, is_drained: bool) -> Result<bool> {
+    let deadline = Instant::now() + target.timeout().min(RECORD_WITHIN);
+    let mut poller = TopologyPoller::new(&target.endpoints()?);
+    while !poller.look().is_ok_and(|view| view.topology.is_drained(NodeId(node)) == is_drained) {
+        if Instant::now() >= deadline {
+            return Ok(false);
+        }
+        thread::sleep(PAUSE);
+    }
+    Ok(true)
 }
 
 fn led_groups(status: &ClusterReport) -> Vec<u32> {

@@ -6,12 +6,11 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use clap::{Args, Subcommand};
 use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::status_report::ShardReport;
-use ringraft_net::wire::AdminRequest;
-use ringraft_raft::NodeId;
+use ringraft_net::wire::{AdminCommand, AdminRequest};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
 use ringraft_tools::status;
 use serde_json::{Value, json};
@@ -163,7 +162,7 @@ pub(crate) fn run(arguments: &MembersCommand) -> Result<CommandOutcome> {
             change(target, waiting, &AdminRequest::AddNode { node: *node, addresses, instance: newcomer.instance })
         }
         MembersCommand::Remove(Remove { node, undo: true, waiting, target }) => {
-            change(target, waiting, &request_to_keep(*node, target)?)
+            change(target, waiting, &AdminCommand::KeepNode(*node).request())
         }
         MembersCommand::Remove(Remove { node, undo: false, waiting, target }) => {
             change(target, waiting, &AdminRequest::RemoveNode { node: *node })
@@ -182,19 +181,6 @@ impl Newcomer {
     fn addresses(&self, target: &ClusterArgs) -> Result<Vec<String>> {
         shard_addresses(&self.address, target.topology()?.shards)
     }
-}
-
-/// The request that takes a removal back. It adds the node again, as the topology has it.
-fn request_to_keep(node: u64, target: &ClusterArgs) -> Result<AdminRequest> {
-    let mut poller = TopologyPoller::new(&target.endpoints()?);
-    let topology = &poller.look()?.topology;
-    ensure!(
-        !topology.removed().contains(&node),
-        "the removal of node {node} is complete, and cannot be taken back: let its machine join as a new node"
-    );
-
-    let record = topology.node(NodeId(node)).with_context(|| format!("there is no node {node}"))?;
-    Ok(AdminRequest::AddNode { node, addresses: record.addresses.clone(), instance: 0 })
 }
 
 fn list(target: &ClusterArgs) -> Result<CommandOutcome> {

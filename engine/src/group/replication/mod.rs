@@ -209,7 +209,12 @@ impl Replication {
     /// Lets a candidate commit what was committed before this process started. As a leader it could do so only with its
     /// own first entry, and a follower that lags would need room for all entries up to that one at once.
     pub(super) fn recall_commit_if_candidate(&mut self) {
-        if self.core.role() == Role::Candidate {
+        if self.core.role() != Role::Candidate {
+            return;
+        }
+
+        // A former voter may campaign only while the entry that has removed it is not known to be committed.
+        if self.core.membership().is_voter(self.core.config().id) {
             self.core.recall_commit(self.committed_before);
         }
     }

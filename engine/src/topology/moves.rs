@@ -72,8 +72,7 @@ impl<'a> Moves<'a> {
         self.view.topology.ids_of(self.room.tight() & self.layout.alive & self.layout.staying)
     }
 
-    /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count, and the
-    /// groups that a replacement inherits do not wait.
+    /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count.
     pub(super) fn begin(&self, next: &mut Topology, moves_max: usize) {
         let view = self.view;
         for group in view.groups() {
@@ -93,7 +92,7 @@ impl<'a> Moves<'a> {
         let mut due: Vec<&GroupMove> = self.wanted.iter().filter(|wanted| self.may_begin(wanted)).collect();
         due.sort_by_key(|wanted| (!self.holds_lost_node(wanted.group), !view.is_draining(wanted.group)));
         for wanted in due {
-            if view.is_settled(wanted.group) && wanted.group != CONTROL_GROUP && !self.is_inherited(wanted) {
+            if view.is_settled(wanted.group) && wanted.group != CONTROL_GROUP {
                 let releases = view.holds_absent_leaver(wanted.group);
                 if moves_left == 0 && !(releases && releases_left > 0) {
                     continue;
@@ -239,15 +238,6 @@ impl<'a> Moves<'a> {
 
     fn is_wanted(&self, group: GroupId) -> bool {
         self.wanted.binary_search_by_key(&group, |wanted| wanted.group).is_ok()
-    }
-
-    /// Whether a move only hands a group to the heir of one of its nodes. That node is empty and serves nobody yet, so it
-    /// gets all its groups at once.
-    fn is_inherited(&self, wanted: &GroupMove) -> bool {
-        let topology = self.view.topology;
-        let added = topology.set_of(&wanted.target) - self.layout.placements[wanted.group.0 as usize];
-        let is_to_heir = !added.is_empty() && (added - self.layout.heirs).is_empty();
-        is_to_heir && topology.zones.is_empty() && self.view.is_draining(wanted.group)
     }
 
     fn holds_lost_node(&self, group: GroupId) -> bool {

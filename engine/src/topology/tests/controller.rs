@@ -154,7 +154,7 @@ fn reports_of_groups_that_are_not_are_passed_over() {
 fn a_node_is_active_when_it_has_all_it_is_to_have() {
     let before = cluster(&[1, 2, 3], 3, 3);
     let replacing = before.replace(NodeId(3), NEW, &addresses(9, 1), 5).expect("granted").expect("a change");
-    let topology = plan(&replacing, &settled(&replacing), &live(&[1, 2, 9]), BOUNDS).next.expect("the groups move");
+    let topology = plan(&replacing, &settled(&replacing), &live(&[1, 2, 9]), BOUNDS).next.expect("both groups move");
     assert_eq!(state(&topology, NEW), Some(NodeState::Joining));
     let becomes_active = |reports: &[GroupReport], alive: &[LiveNode]| {
         let next = plan(&topology, reports, alive, BOUNDS).next;

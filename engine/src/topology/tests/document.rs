@@ -52,8 +52,8 @@ fn zones_and_a_change_of_shards_need_format_2() {
 
 #[test]
 fn another_format_is_named_before_its_fields() {
-    let text = r#"{"format":4,"colour":"blue"}"#;
-    assert_eq!(problem(text), "the topology has format 4, this release reads format 3: run a release that knows both");
+    let text = r#"{"format":5,"colour":"blue"}"#;
+    assert_eq!(problem(text), "the topology has format 5, this release reads format 4: run a release that knows both");
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn placements_name_nodes_in_order_once() {
         let expected = "group 1: a replica is named twice, or they are not in the order of their ids";
         assert_eq!(changed("[4]", wrong), expected);
     }
-    assert_eq!(changed("[1,4]", "[1,2,3,4,5,6]"), "group 0: replicas: 6, allowed are 1 to 5");
+    assert_eq!(changed("[1,4]", "[1,2,3,4,5,6,7,8,9,10]"), "group 0: replicas: 10, allowed are 1 to 9");
 }
 
 #[test]

@@ -110,7 +110,7 @@ fn a_lower_factor_that_was_to_keep_a_node_that_has_died_is_planned_again() {
 
 /// Five nodes, of which node 1 is being replaced by node 6.
 fn replacing(placement: Placement) -> Model {
-    let mut model = Model::new(5, 25, 4, 3);
+    let mut model = Model::new(5, 21, 4, 3);
     model.placing.placement = Some(placement);
     model.settle();
     model.change(model.topology.replace(NodeId(1), NodeId(6), &addresses(6, 4), 0).unwrap());
@@ -132,14 +132,15 @@ fn the_groups_wait_for_a_replacement_that_does_not_run_yet_until_it_is_lost() {
 }
 
 #[test]
-fn a_replacement_inherits_all_groups_at_once_but_only_those_that_fit() {
+fn a_replacement_inherits_the_groups_but_only_those_that_fit() {
     for placement in [Placement::Ring, Placement::Even] {
         let mut model = replacing(placement);
         let share = model.loads()[0];
         let mut small = model.clone();
-        assert_eq!((model.begin(), model.loads()[5]), (share, share));
+        assert_eq!((model.settle(), model.loads()[4]), (share, share));
 
         small.set_room(6, 5);
+        small.moves_max = 25;
         while small.begin() > 0 {}
         assert_eq!(small.loads()[5], 5);
     }

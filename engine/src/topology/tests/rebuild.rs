@@ -72,7 +72,7 @@ fn a_failed_zone_moves_nothing_but_a_single_node_is_made_up_for_within_its_zone(
         for zone in [[1, 2], [3, 4], [5, 6]] {
             let mut model = start.clone();
             model.lose(&zone);
-            assert_eq!((model.next(), kept(&model).1), (None, Some(Obstacle::Zones)), "{placement:?}");
+            assert_eq!((model.settle(), kept(&model).1), (0, Some(Obstacle::Zones)), "{placement:?}");
         }
 
         let mut model = start;

@@ -219,8 +219,8 @@ fn the_printed_join_replaces_a_node_and_the_printed_wait_lasts_until_that_is_don
     assert_eq!(cluster.members(), ["1 active", "2 active", "5 active"]);
 
     // After a removal the files look the same, but there is no node to replace.
-    cluster.does(&admin, &["node", "remove", "5"]);
     drop(fifth);
+    cluster.does(&admin, &["node", "remove", "5"]);
     delete_line(5);
     let _sixth = cluster.extend(6, &["--add", "127.0.0.3=1"]);
     assert_eq!(cluster.members(), ["1 active", "2 active", "6 active"]);

@@ -114,7 +114,18 @@ impl World {
         }
         let nodes = (0..self.nodes.len()).find_map(|node| self.why_node_not_settled(node, newest));
         let nodes = nodes.or_else(|| zones::why_unsafe(&self.plan, newest));
-        nodes.or_else(|| (0..self.plan.groups).find_map(|group| self.why_group_not_settled(group, newest)))
+        let groups =
+            nodes.or_else(|| (0..self.plan.groups).find_map(|group| self.why_group_not_settled(group, newest)));
+        groups.or_else(|| self.why_moves_wait())
+    }
+
+    /// A node that has just returned gets its groups only when it is steady. The topology lasts until then, but is not
+    /// the last one.
+    fn why_moves_wait(&self) -> Option<String> {
+        let shards = self.nodes.iter().filter_map(|node| node.process.as_ref()).flat_map(Process::shards);
+        let mut outlooks = shards.filter_map(|shard| shard.status().outlook);
+        let outlook = outlooks.find(|outlook| outlook.groups_waiting > 0 && !outlook.absences.is_empty())?;
+        Some(format!("groups wait for nodes that have returned: {outlook:?}"))
     }
 
     fn why_node_not_settled(&self, node: usize, newest: &Topology) -> Option<String> {

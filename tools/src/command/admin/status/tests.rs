@@ -378,7 +378,8 @@ fn the_way_to_survive_more_failures_fits_the_cluster() {
     assert!(line(4, 4, 5).ends_with("of 1 node; to survive the loss of 2 nodes, add 1 node"));
     assert!(line(1, 1, 3).ends_with("of no node; to survive the loss of 1 node, add 2 nodes"));
     assert!(line(3, 1, 1).ends_with("1 node, run `ringraft cluster replicas 3`"));
-    assert_eq!(line(9, 5, 5), "with replication factor 5, the cluster survives the loss of 2 nodes");
+    assert!(line(9, 5, 5).ends_with("to survive the loss of 3 nodes, run `ringraft cluster replicas 7`"));
+    assert_eq!(line(6, 5, 5), "with replication factor 5, the cluster survives the loss of 2 nodes");
 
     let mut status = healthy();
     kill(&mut status, 3);

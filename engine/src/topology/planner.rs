@@ -277,8 +277,9 @@ impl<'a> Planner<'a> {
     fn hold(&self, draft: &mut Draft) {
         let Layout { placements, staying, alive, away, .. } = self.layout;
         let before = placements[draft.group];
-        let working = (before - *staying) & *alive;
-        let mut dead = before - *staying - *alive;
+        let dropped = before - *staying - draft.replicas;
+        let working = dropped & *alive;
+        let mut dead = dropped - *alive;
 
         // A node that is alive but away is in a repair, and may have room only when that has ended. The repair in turn waits
         // until the dead nodes are removed. Their replicas count for nothing anyway.

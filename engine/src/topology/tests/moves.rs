@@ -132,6 +132,18 @@ fn the_groups_wait_for_a_replacement_that_does_not_run_yet_until_it_is_lost() {
 }
 
 #[test]
+fn a_group_keeps_its_size_while_it_waits_for_one_heir_and_the_other_has_no_room() {
+    let mut model = Model::new(3, 5, 1, 3);
+    for (old, new) in [(1, 4), (2, 5)] {
+        model.change(model.topology.replace(NodeId(old), NodeId(new), &addresses(new, 1), 0).unwrap());
+    }
+    model.dead.push(NodeId(4));
+    model.set_room(5, 0);
+    model.settle();
+    assert!(model.topology.placements.iter().all(|replicas| replicas.len() >= 3), "{:?}", model.topology);
+}
+
+#[test]
 fn a_replacement_inherits_the_groups_but_only_those_that_fit() {
     for placement in [Placement::Ring, Placement::Even] {
         let mut model = replacing(placement);

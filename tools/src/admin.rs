@@ -15,7 +15,7 @@ use ringraft_client::tokio::Connector;
 use ringraft_engine::topology::{NODE_ID_MAX, NodeState, Topology};
 use ringraft_net::wire::{self, AdminCommand, AdminRefusal, AdminReply, AdminRequest, NodeInfo, Welcome};
 
-use crate::{credentials, greeting, status};
+use crate::{credentials, greeting};
 
 /// Longest wait for a connection or an answer.
 pub const TIMEOUT: Duration = Duration::from_secs(2);
@@ -275,24 +275,7 @@ pub enum Changed {
 /// # Errors
 /// When no leader answers by the deadline.
 pub fn change_nodes(endpoints: &[String], request: &AdminRequest, deadline: Instant) -> Result<Changed> {
-    let ask = || welcome(endpoints).and_then(|topology| ask_leader(topology, 0, request, deadline));
-    match change(deadline, ask) {
-        // Group 0 cannot say that it has lost its majority, so its members are asked.
-        Err(error)
-            if !error.is::<MayBeMade>()
-                && let Some(message) = lost_majority(endpoints) =>
-        {
-            Ok(Changed::Refused(AdminReply::Refused { code: AdminRefusal::NotAllowed, message }))
-        }
-        changed => changed,
-    }
-}
-
-/// The sentence with the remedy, if groups have no majority because nodes are down.
-fn lost_majority(endpoints: &[String]) -> Option<String> {
-    let topology = welcome(endpoints).ok()?;
-    let addresses: Vec<String> = topology.nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-    status::cluster(&addresses).lost_majority(&topology)
+    change(deadline, || welcome(endpoints).and_then(|topology| ask_leader(topology, 0, request, deadline)))
 }
 
 /// Like `change_nodes`, but tries only these addresses of first shards. Use it when the topology's addresses are stale.

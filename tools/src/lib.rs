@@ -12,6 +12,7 @@ pub mod output;
 pub mod admin;
 pub mod authority;
 pub mod chaos;
+pub mod checked_change;
 pub mod credentials;
 pub mod greeting;
 pub mod local_cluster;

@@ -2,6 +2,9 @@
 //!
 //! Invariant: every sentence on something that the cluster cannot do names the command that helps.
 
+use std::path::Path;
+
+use ringraft_net::excerpt::shell_word;
 use ringraft_net::status_report::{AbsenceReport, Obstacle};
 use ringraft_net::wire::Topology;
 
@@ -51,33 +54,58 @@ impl ClusterReport {
         stopped.into_iter().filter(lacks_voters).collect()
     }
 
-    /// A sentence for each node that is away or has only just returned, as the leader of group 0 sees it.
+    /// A sentence for each node that is away or has only just returned, as the leader of group 0 sees it. With the
+    /// `directory` of a local cluster, the commands are those that keep that up to date.
     #[must_use]
-    pub fn absences(&self) -> Vec<String> {
-        self.outlook().into_iter().flat_map(|outlook| &outlook.absences).map(sentence).collect()
+    pub fn absences(&self, directory: Option<&Path>) -> Vec<String> {
+        let absences = self.outlook().into_iter().flat_map(|outlook| &outlook.absences);
+        absences.map(|absence| sentence(absence, directory)).collect()
+    }
+
+    /// The remedy for the nodes that are lost, apart from `without`. It has no times, so that `wait` says it only once.
+    pub(super) fn lost_nodes(&self, without: Option<u64>) -> Option<String> {
+        let absences = self.outlook()?.absences.iter();
+        let lost = absences.filter(|absence| absence.is_lost() && Some(absence.node) != without);
+        let lost: Vec<u64> = lost.map(|absence| absence.node).collect();
+        let remedy = "start, remove or replace what is lost (`ringraft status` has the commands)";
+        (!lost.is_empty()).then(|| format!("the cluster has lost {}: {remedy}", nodes_named(&lost)))
     }
 }
 
-fn sentence(absence: &AbsenceReport) -> String {
+/// The commands that remove a node, and that replace it.
+fn commands(node: u64, directory: Option<&Path>) -> [String; 2] {
+    match directory.map(|path| shell_word(&path.to_string_lossy()).to_string()) {
+        Some(directory) => [
+            format!("`ringraft cluster remove {node} --dir {directory}`"),
+            format!("`ringraft cluster add --dir {directory} --replace {node}`"),
+        ],
+        None => [
+            format!("`ringraft node remove {node}`"),
+            format!(
+                "`ringraft cluster prepare --dir DIR --replace {node} HOST`, or without prepared files with `ringraft join \
+                 --replace {node}`"
+            ),
+        ],
+    }
+}
+
+fn sentence(absence: &AbsenceReport, directory: Option<&Path>) -> String {
     let node = absence.node;
     if let Some(steady_in_ms) = absence.steady_in_ms {
         return format!("node {node} is back, and may get further groups in {}", time(steady_in_ms));
     }
-    format!("node {node} has been away for {}: {}", time(absence.since_ms), prospect(absence))
+    format!("node {node} has been away for {}: {}", time(absence.since_ms), prospect(absence, directory))
 }
 
 /// What happens to the groups of a node that is away.
-fn prospect(absence: &AbsenceReport) -> String {
+fn prospect(absence: &AbsenceReport, directory: Option<&Path>) -> String {
     let &AbsenceReport { node, groups, groups_kept, .. } = absence;
-    let replace = format!(
-        "If it is gone for good, replace it with `ringraft cluster prepare --dir DIR --replace {node} HOST`, or without \
-         prepared files with `ringraft join --replace {node}`"
-    );
+    let [remove, replace] = commands(node, directory);
+    let replace = format!("If it is gone for good, replace it with {replace}");
 
     if groups == 0 {
         return format!(
-            "the other nodes have all its groups, and it gets its share if it returns. If it is gone for good, run `ringraft \
-             node remove {node}`"
+            "the other nodes have all its groups, and it gets its share if it returns. If it is gone for good, run {remove}"
         );
     }
     if absence.drained {
@@ -126,7 +154,7 @@ mod tests {
         let away =
             AbsenceReport { node: 3, since_ms: 40_000, rebuild_in_ms: Some(860_000), groups: 6, ..Default::default() };
         assert_eq!(
-            sentence(&away),
+            sentence(&away, None),
             "node 3 has been away for 40 s: the other nodes take over its 6 group(s) in 14 min 20 s"
         );
 
@@ -139,8 +167,14 @@ mod tests {
             (AbsenceReport { rebuild_in_ms: None, ..away.clone() }, ["rebuild_after_ms is 0", "--replace 3"]),
             (AbsenceReport { steady_in_ms: Some(9_000), ..away.clone() }, ["is back", "in 9 s"]),
         ] {
-            let sentence = sentence(&absence);
+            let sentence = sentence(&absence, None);
             assert!(parts.iter().all(|part| sentence.contains(part)), "{sentence}");
         }
+
+        let local = |absence| sentence(&absence, Some(Path::new("./local")));
+        assert!(local(kept(6, Obstacle::NoSpareNode)).ends_with("`ringraft cluster add --dir ./local --replace 3`"));
+        assert!(
+            local(AbsenceReport { groups: 0, ..away.clone() }).ends_with("`ringraft cluster remove 3 --dir ./local`")
+        );
     }
 }

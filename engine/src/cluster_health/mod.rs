@@ -88,6 +88,11 @@ impl ClusterReport {
             }
         }
         problems.extend(groups.into_iter().map(|(problem, groups)| format!("{}: {problem}", named(&groups))));
+
+        // No wait ends such a problem, so it comes with its remedy.
+        if !problems.is_empty() {
+            problems.extend(self.lost_nodes(without));
+        }
         problems
     }
 

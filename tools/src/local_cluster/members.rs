@@ -15,11 +15,12 @@ use ringraft_engine::data_dir::layout;
 use ringraft_engine::exit;
 use ringraft_engine::topology::Topology;
 use ringraft_net::text;
-use ringraft_net::wire::AdminRequest;
+use ringraft_net::wire::{AdminReply, AdminRequest};
 use rustix::process::Signal;
 
 use super::{ClusterFile, Lifetime, LocalCluster, NodeEntry, Shape, certificates};
 use crate::admin::{self, Changed, Goal, TopologyPoller};
+use crate::checked_change;
 use crate::ports::{self, Http};
 
 /// How long a process may take to end once its node is removed.
@@ -192,9 +193,10 @@ impl LocalCluster {
         ensure!(self.file().nodes.iter().any(|node| node.id == id), "there is no node {id}");
         let endpoints = self.file().endpoints();
         let request = AdminRequest::RemoveNode { node: id };
-        match admin::change_nodes(&endpoints, &request, Instant::now() + DECISION_TIMEOUT)? {
+        match checked_change::request(&endpoints, &request, Instant::now() + DECISION_TIMEOUT)? {
             Changed::Accepted => {}
-            Changed::Refused(reply) => bail!("node {id} cannot be removed: {reply:?}"),
+            Changed::Refused(AdminReply::Refused { message, .. }) => bail!("node {id} cannot be removed: {message}"),
+            Changed::Refused(other) => bail!("the removal of node {id} was answered with {other:?}"),
         }
         let deadline = Instant::now() + timeout;
         self.complete(&mut TopologyPoller::new(&endpoints), &[Goal::Removed(id)], None, deadline, log_step)?;

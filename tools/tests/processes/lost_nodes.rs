@@ -94,8 +94,9 @@ fn a_lost_majority_is_said_once_with_its_remedy() {
 
     let old = voters[0].to_string();
     let replace = ["node", "replace", &old, "--with=9", "--address=127.0.0.1:1", "--timeout-ms=60000"];
-    for words in [&replace[..], &["wait", "--settled", "--timeout-ms=5000"]] {
+    for words in [&replace[..], &["wait", "--settled", "--timeout-ms=5000"], &["status", "--short"]] {
         let said = says(&cluster, &voters[2..], 1, words);
+        assert!(!said.contains("--replace"), "{said}");
         assert_eq!(
             [said.matches("lost the majority").count(), said.matches("ringraft recover").count()],
             [1, 1],
@@ -106,9 +107,12 @@ fn a_lost_majority_is_said_once_with_its_remedy() {
 
 #[test]
 fn the_cluster_has_recorded_a_drain_when_the_command_returns() {
-    let cluster = TestCluster::start(&even_shape(4));
+    let mut cluster = TestCluster::start(&even_shape(4));
     says(&cluster, &[1, 2], 0, &["node", "drain", "4", "--timeout-ms=60000"]);
 
     let mut poller = TopologyPoller::new(&cluster.file().addresses());
     assert!(poller.look().unwrap().topology.is_drained(NodeId(4)));
+
+    cluster.kill(4).unwrap();
+    assert!(run(&cluster, &[1, 2], &["node", "list"]).1.contains("down, drained"));
 }

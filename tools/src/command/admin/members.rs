@@ -12,6 +12,7 @@ use ringraft_engine::topology::{CONTROL_GROUP, NodeRecord, NodeState, Topology};
 use ringraft_net::status_report::ShardReport;
 use ringraft_net::wire::{AdminCommand, AdminRequest};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
+use ringraft_tools::checked_change;
 use ringraft_tools::status;
 use serde_json::{Value, json};
 
@@ -212,7 +213,8 @@ fn list(target: &ClusterArgs) -> Result<CommandOutcome> {
         let mut state = state_name(node.state).to_owned();
         if down.contains(&id) {
             state.push_str(", down");
-        } else if is_drained(&reports, id) == Some(true) {
+        }
+        if is_drained(&reports, id).unwrap_or_else(|| topology.is_drained(node.id)) {
             state.push_str(", drained");
         }
         let groups = admin::groups_of(topology, id).to_string();
@@ -307,7 +309,7 @@ fn warn_of_too_few_nodes(topology: &Topology) {
 /// Asks for a change, and waits until it is complete.
 fn change(target: &ClusterArgs, waiting: &WaitArgs, request: &AdminRequest) -> Result<CommandOutcome> {
     let endpoints = target.endpoints()?;
-    if let Changed::Refused(reply) = admin::change_nodes(&endpoints, request, Instant::now() + target.timeout())? {
+    if let Changed::Refused(reply) = checked_change::request(&endpoints, request, Instant::now() + target.timeout())? {
         return Ok(refused(&reply, target.json));
     }
     if (target.json || !waiting.no_wait)

@@ -16,7 +16,8 @@ use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_engine::topology::{REPLICATION_FACTOR_MAX, Topology};
 use ringraft_net::status_report::ReplicaReport;
 use ringraft_net::wire::AdminCommand;
-use ringraft_tools::admin::{self, Changed, TopologyPoller};
+use ringraft_tools::admin::{Changed, TopologyPoller};
+use ringraft_tools::checked_change;
 use ringraft_tools::resharding;
 use serde_json::json;
 
@@ -73,7 +74,7 @@ pub(crate) fn run(Replicas { factor, waiting, target }: &Replicas) -> Result<Com
 
     // Ask even if the topology has the factor already: only the leader of group 0 knows that it is the newest.
     let request = AdminCommand::ReplicationFactor(*factor).request();
-    if let Changed::Refused(reply) = admin::change_nodes(&endpoints, &request, Instant::now() + target.timeout())? {
+    if let Changed::Refused(reply) = checked_change::request(&endpoints, &request, Instant::now() + target.timeout())? {
         return Ok(refused(&reply, target.json));
     }
     let warnings = doubts(*factor);

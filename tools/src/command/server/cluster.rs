@@ -248,7 +248,12 @@ pub(crate) fn run(arguments: ClusterCommand) -> Result<CommandOutcome> {
         ClusterCommand::Status(arguments) => {
             let file = ClusterFile::read(&arguments.dir)?;
             let status = settled_status(&file.addresses(), LEADER_WAIT_MAX);
-            status_command::print(&status, &Roster::from(file), arguments.view, arguments.json)
+            status_command::print(
+                &status,
+                &Roster::from(file).in_directory(&arguments.dir),
+                arguments.view,
+                arguments.json,
+            )
         }
         ClusterCommand::Leader(arguments) => leader(&arguments),
         ClusterCommand::Add(arguments) => add(&arguments),

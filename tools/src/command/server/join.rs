@@ -31,6 +31,7 @@ use ringraft_net::excerpt::shell_word;
 use ringraft_net::tls::Mode;
 use ringraft_net::wire::{AdminReply, AdminRequest};
 use ringraft_tools::admin::{self, Changed, MayBeMade, TopologyPoller, TopologyView};
+use ringraft_tools::checked_change;
 use ringraft_tools::{credentials, status};
 use tonic::transport::Endpoint;
 
@@ -233,7 +234,7 @@ fn join(arguments: &Join, newcomer: &Newcomer, seeds: &[String]) -> Result<Resul
             Some(old) => AdminRequest::ReplaceNode { old, node: id, addresses, instance },
             None => AdminRequest::AddNode { node: id, addresses, instance },
         };
-        let reply = match until(deadline, || admin::change_nodes(&view.endpoints(), &request, deadline))? {
+        let reply = match until(deadline, || checked_change::request(&view.endpoints(), &request, deadline))? {
             Changed::Accepted => return Ok(Ok(AcceptedNode { node, identity, flags })),
             Changed::Refused(reply) => reply,
         };

@@ -224,8 +224,14 @@ fn text(status: &ClusterReport, roster: &Roster, view: View) -> String {
 fn prospects(report: &ClusterReport, roster: &Roster) -> impl Iterator<Item = String> {
     let topology = roster.topology();
     let survival = survival_line(report, &topology, None);
-    let others = [report.lost_majority(&topology), report.held_moves(), report.placement_disagreement(), survival];
-    report.absences().into_iter().chain(others.into_iter().flatten())
+    let others = [report.held_moves(), report.placement_disagreement(), survival];
+
+    // Without a majority, the cluster refuses the commands that are the remedies for single nodes.
+    let absences = match report.lost_majority(&topology) {
+        Some(sentence) => vec![sentence],
+        None => report.absences(roster.directory.as_deref()),
+    };
+    absences.into_iter().chain(others.into_iter().flatten())
 }
 
 /// Prints the warnings that go to standard error in every view.

@@ -63,7 +63,11 @@ fn set_on_all(status: &mut ClusterReport, key: &str, value: &Value) {
 }
 
 fn roster(nodes: u64) -> Roster {
-    Roster { nodes: (1..=nodes).map(|node| NodeInfo { node, addresses: addresses(node) }).collect(), groups: GROUPS }
+    Roster {
+        nodes: (1..=nodes).map(|node| NodeInfo { node, addresses: addresses(node) }).collect(),
+        groups: GROUPS,
+        directory: None,
+    }
 }
 
 fn verdict_of(status: &ClusterReport) -> String {

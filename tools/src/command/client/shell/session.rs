@@ -9,6 +9,7 @@ use ringraft_client::{RangeQuery, Ttl, result_of_commands, write_as_commands};
 use ringraft_engine::state_machine::RESERVED;
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationResult};
 use ringraft_tools::admin::{self, Changed, Goal, TopologyPoller};
+use ringraft_tools::checked_change;
 use ringraft_tools::output;
 use serde_json::{Value, json};
 
@@ -202,7 +203,7 @@ impl<'a> ShellSession<'a> {
     fn change(&self, request: &AdminRequest) -> Result<CommandOutcome> {
         let endpoints = self.target.endpoints()?;
         if let Changed::Refused(reply) =
-            admin::change_nodes(&endpoints, request, Instant::now() + self.target.timeout())?
+            checked_change::request(&endpoints, request, Instant::now() + self.target.timeout())?
         {
             return Ok(refused(&reply, self.target.json));
         }

@@ -10,6 +10,8 @@
 //! works, chosen by the zones first, then by its room, and last by its load. If there is none, the group keeps node 3, and
 //! is *held*. `even.rs` or `mean_load.rs` then even out the loads.
 //!
+//! A node that joins in place of node 3 is its *heir*. Without zones, the group waits for the heir and goes there if it fits.
+//!
 //! With the placement `ring` and without zones, a group goes where the ring wants it, if the nodes allow that now.
 //!
 //! Invariants:

@@ -3,7 +3,7 @@
 mod stops;
 
 use proptest::prelude::*;
-use ringraft_net::status_report::{OutlookReport, RepairProgress, TargetReport};
+use ringraft_net::status_report::{AbsenceReport, OutlookReport, RepairProgress, TargetReport};
 
 use super::*;
 
@@ -320,4 +320,15 @@ fn a_node_that_keeps_crashing_is_a_warning_and_no_problem() {
     let warnings = report.warnings();
     assert!(matches!(&warnings[..], [only] if only.starts_with("node 2 keeps crashing: it has ended 3 times")));
     assert_eq!(unsettled(&report), "");
+}
+
+#[test]
+fn a_lost_node_is_named_with_its_remedy_unless_it_is_left_out() {
+    let mut report = cluster(3, &[&[1, 2, 3]]);
+    let away = |node, rebuild_in_ms| AbsenceReport { node, rebuild_in_ms: Some(rebuild_in_ms), ..Default::default() };
+    outlook_of(&mut report).absences = vec![away(4, 0), away(5, 60_000)];
+
+    let sentence = report.lost_nodes(None).unwrap();
+    assert!(sentence.starts_with("the cluster has lost node 4: start, remove or replace"), "{sentence}");
+    assert_eq!(report.lost_nodes(Some(4)), None);
 }

@@ -75,9 +75,11 @@ impl<'a> Moves<'a> {
     /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count.
     pub(super) fn begin(&self, next: &mut Topology, moves_max: usize) {
         let view = self.view;
+        let mut takes_back = false;
         for group in view.groups() {
             if let Some(voters) = self.way_back(group) {
                 next.placements[group.0 as usize] = voters;
+                takes_back = true;
             }
         }
 
@@ -103,8 +105,9 @@ impl<'a> Moves<'a> {
             next.placements[wanted.group.0 as usize].clone_from(&wanted.target);
         }
 
-        // The wanted moves change the loads, so a move for balance before them might have to be reversed.
-        if self.is_even() && moves_left > 0 && !self.wanted.iter().any(|wanted| self.is_due(wanted)) {
+        // The other moves change the loads, so a move for balance before them might have to be reversed.
+        let loads_change = takes_back || self.wanted.iter().any(|wanted| self.is_due(wanted));
+        if self.is_even() && moves_left > 0 && !loads_change {
             for GroupMove { group, target } in self.for_balance(moves_left) {
                 next.placements[group.0 as usize] = target;
             }
@@ -129,8 +132,14 @@ impl<'a> Moves<'a> {
         let hopeless = layout.out | lost;
 
         let newcomers = layout.placements[group.0 as usize] - voters;
-        let cannot_end =
-            !(newcomers & hopeless).is_empty() || self.keeps_unsound_voter(group, topology.replicas(group));
+
+        // The group may have grown since the plan. A learner keeps its move, because the copy itself may have used its room.
+        let outgrown = self.room.outgrown_by(group, self.view.newcomers(group));
+        let lacks_room = outgrown.iter().any(|node| !members.contains(*node));
+
+        let cannot_end = !(newcomers & hopeless).is_empty()
+            || lacks_room
+            || self.keeps_unsound_voter(group, topology.replicas(group));
 
         // The report comes from the network, and an invalid topology would stop every node.
         let is_valid = voters.len() == members.voters().len() && voters.len() <= topology.replicas_max();
@@ -250,8 +259,14 @@ impl<'a> Moves<'a> {
         if view.is_settled(group) {
             return false;
         }
+
+        // A learner that has caught up holds the group already.
+        let lacks_copy = |node: &NodeId| !view.report(group).is_some_and(|report| report.has_caught_up(*node));
+        let lacks_room = self.room.outgrown_by(group, view.newcomers(group)).iter().any(lacks_copy);
+
         let target = view.topology.replicas(group);
-        !view.has_live_majority(target)
+        lacks_room
+            || !view.has_live_majority(target)
             || view.newcomers(group).any(|node| !view.is_alive(node) || self.placing.absences.is_out(node))
             || self.keeps_unsound_voter(group, target)
     }

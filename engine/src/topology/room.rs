@@ -6,6 +6,7 @@
 //! Invariant: a replica counts from the beginning of its move, and a replica that leaves frees nothing before it is gone.
 
 use ringraft_net::wire::Size;
+use ringraft_raft::{GroupId, NodeId};
 
 use super::node_set::NodeSet;
 use super::reports::ControllerView;
@@ -60,6 +61,13 @@ impl<'a> Room<'a> {
     /// The resource of which a node has too little for a replica of `group`. Every node holds group 0 already.
     pub(super) fn lack(&self, group: usize, node: usize) -> Option<&'static str> {
         lack(self.size_of(group), self.left[node]).filter(|_| group != CONTROL_GROUP.0 as usize)
+    }
+
+    /// Those of `nodes` on which `group` would not fit even if no other group were on its way to them.
+    pub(super) fn outgrown_by(&self, group: GroupId, nodes: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
+        let size = self.size_of(group.0 as usize);
+        let is_too_small = |node: &NodeId| self.placing.room.get(node).is_some_and(|left| lack(size, *left).is_some());
+        nodes.filter(|node| group != CONTROL_GROUP && is_too_small(node)).collect()
     }
 
     /// Counts a replica of `group` on each of these nodes.

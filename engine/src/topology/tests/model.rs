@@ -30,6 +30,8 @@ pub(super) struct Model {
     pub(super) behind: Vec<NodeId>,
     /// The groups whose move has not ended, with the voters that they still have.
     pub(super) held_up: BTreeMap<GroupId, Vec<NodeId>>,
+    /// Whether the new nodes of those groups are learners that lag. Otherwise they are no members yet.
+    pub(super) is_copying: bool,
 }
 
 impl Model {
@@ -44,6 +46,7 @@ impl Model {
             repairing: Vec::new(),
             behind: Vec::new(),
             held_up: BTreeMap::new(),
+            is_copying: false,
         }
     }
 
@@ -106,11 +109,16 @@ impl Model {
     pub(super) fn reports(&self) -> Vec<GroupReport> {
         let mut reports = self.topology.settled_reports();
         for (group, voters) in &self.held_up {
-            reports[group.0 as usize].membership = Membership::new(voters.clone());
+            let target = self.topology.replicas(*group).iter().copied();
+            let learners = target.filter(|node| self.is_copying && !voters.contains(node)).collect();
+            reports[group.0 as usize].membership = Membership::with(voters.clone(), Vec::new(), learners);
         }
         for report in &mut reports {
             let absent = self.behind.iter().chain(&self.dead).copied();
             report.behind = absent.filter(|node| report.membership.contains(*node)).collect();
+            if self.held_up.contains_key(&report.group) {
+                report.behind.extend(report.membership.learners());
+            }
         }
         reports
     }

@@ -7,12 +7,18 @@
 //! | `TCP_NODELAY` | replies and append responses waiting for an acknowledgement (Nagle) |
 //! | keepalive | a silent peer behind a dead link on an idle connection |
 //! | `TCP_USER_TIMEOUT` | a peer that acknowledges nothing or reads nothing keeping a connection open |
+//! | `TCP_RTO_MIN_US` | a lost packet between nodes holding up their commits for 200 ms |
 //! | buffer sizes | when given; otherwise the kernel tunes them |
 //!
 //! It opens no sockets.
 
 use socket2::{SockRef, TcpKeepalive};
-use std::{io, net::IpAddr, os::fd::AsFd, time::Duration};
+use std::{io, net::IpAddr, os::fd::AsFd, os::fd::AsRawFd, time::Duration};
+
+/// The option for the shortest retransmission timeout, in `include/uapi/linux/tcp.h`. Neither socket2 nor libc has it.
+const TCP_RTO_MIN_US: libc::c_int = 45;
+/// Its values, of which the first that the kernel takes counts. It refuses less than two of its ticks, of up to 10 ms.
+const RTO_MIN_US: [libc::c_int; 2] = [5_000, 20_000];
 
 /// The source that an address counts as. For IPv6 this is its /64 prefix, since one owner controls all of it.
 #[must_use]
@@ -84,6 +90,23 @@ pub fn configure(socket: &impl AsFd, options: &SocketOptions) -> io::Result<()> 
 /// An I/O error from the operating system.
 pub fn bound_unsent(socket: &impl AsFd, bytes: u32) -> io::Result<()> {
     SockRef::from(socket).set_tcp_notsent_lowat(bytes)
+}
+
+/// Lets a link between nodes send a lost packet again after 5 ms, or after its measured round trip if that is longer.
+///
+/// Call it at both ends, because the option also shortens the delay of acknowledgements. A client would delay its own
+/// for longer, and get every reply twice.
+///
+/// Returns `false` before Linux 6.15. The link then works with the kernel's default of 200 ms.
+#[allow(unsafe_code)]
+pub fn retransmit_soon(socket: &impl AsFd) -> bool {
+    let descriptor = socket.as_fd().as_raw_fd();
+    RTO_MIN_US.iter().any(|time_us| {
+        let (value, length) = (std::ptr::from_ref(time_us).cast(), size_of_val(time_us) as libc::socklen_t);
+
+        // SAFETY: the socket is borrowed, so it is open. The kernel only reads `length` bytes at `value`.
+        unsafe { libc::setsockopt(descriptor, libc::IPPROTO_TCP, TCP_RTO_MIN_US, value, length) == 0 }
+    })
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use std::sync::LazyLock;
 use source::SourceFile;
 
 /// Files that may hold `unsafe` code; each documents why.
-const UNSAFE_FILES: [&str; 13] = [
+const UNSAFE_FILES: [&str; 14] = [
     "bench/src/watch/real_time.rs",
     "engine/heap/src/lib.rs",
     "engine/heap/src/names.rs",
@@ -30,6 +30,7 @@ const UNSAFE_FILES: [&str; 13] = [
     "engine/src/host/waiting/ring.rs",
     "net/src/checksum.rs",
     "net/src/connection.rs",
+    "net/src/socket.rs",
     "tools/src/command/client/lock/child.rs",
     "tools/src/command/client/lock/job.rs",
     "tools/src/command/shared/signals.rs",

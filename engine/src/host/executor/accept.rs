@@ -151,8 +151,10 @@ async fn serve(
     connection: &mut AcceptedConnection<ConnectionHandle>,
     received: ReceiveBuffer,
 ) {
-    // The socket has the options of a peer so far, because only the handshake shows that it is a client's.
-    if connection.client().is_some() && set_client_options(link.stream()).is_err() {
+    // Only the handshake shows whether the socket is a peer's or a client's.
+    if connection.client().is_none() {
+        link.stream().with_descriptor(|socket| socket::retransmit_soon(&socket));
+    } else if set_client_options(link.stream()).is_err() {
         return;
     }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_lite::future::{or, zip};
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::connection::Connection;
-use ringraft_net::socket::{SocketOptions, bound_unsent};
+use ringraft_net::socket::{SocketOptions, bound_unsent, retransmit_soon};
 
 use super::handshake::{in_time, read_more};
 use super::{ConnectionHandle, ShardHost};
@@ -59,7 +59,10 @@ async fn connect(host: &ShardHost, sender: SenderId, address: SocketAddr) -> Opt
         Err(io::ErrorKind::TimedOut.into())
     };
     let link = match or(Connection::connect(address, &SocketOptions::default(), socket_ready), timeout).await {
-        Ok(stream) => ConnectionHandle::new(host.sockets.add(stream)),
+        Ok(stream) => {
+            stream.with_descriptor(|socket| retransmit_soon(&socket));
+            ConnectionHandle::new(host.sockets.add(stream))
+        }
         Err(error) => {
             if error.kind() == io::ErrorKind::ConnectionRefused {
                 host.server.borrow_mut().port_is_closed(sender);

@@ -88,9 +88,10 @@ impl Driver {
 
     /// Receives requests from the handles. Returns `Ready` once the last handle is dropped.
     fn poll_commands(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let now_us = self.now_us();
         for _ in 0..REQUESTS_MAX {
             match self.commands.poll_recv(context) {
-                Poll::Ready(Some(command)) => self.command(command),
+                Poll::Ready(Some(command)) => self.command(command, now_us),
                 Poll::Ready(None) => return Poll::Ready(()),
                 Poll::Pending => return Poll::Pending,
             }
@@ -99,16 +100,18 @@ impl Driver {
         Poll::Pending
     }
 
-    fn command(&mut self, command: DriverCommand) {
-        let now_us = self.now_us();
+    fn command(&mut self, command: DriverCommand, now_us: u64) {
         let tag = self.next_tag;
         self.next_tag += 1;
         let (submitted, reply) = match command {
             DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply } => {
-                let operations: Vec<_> = operations.iter().map(Operation::as_operation_ref).collect();
+                // Most requests have one operation, which then needs no allocation.
+                let operations: &[_] = match &operations[..] {
+                    [only] => &[only.as_operation_ref()],
+                    several => &several.iter().map(Operation::as_operation_ref).collect::<Vec<_>>(),
+                };
                 let deadline_us = timeout.map(|timeout| now_us.saturating_add(micros(timeout)));
-                let submission =
-                    Submission { tag, operations: &operations, consistency, max_staleness_ms, deadline_us };
+                let submission = Submission { tag, operations, consistency, max_staleness_ms, deadline_us };
                 (self.core.submit(&submission, now_us), reply)
             }
             DriverCommand::Status { node, shard, reply } => (self.core.submit_status(tag, node, shard, now_us), reply),

@@ -18,6 +18,7 @@ mod list_watch;
 pub(crate) mod lock;
 mod operations;
 mod page_space;
+mod pending_answer;
 mod pending_share;
 mod ranges;
 mod shard;
@@ -28,6 +29,8 @@ mod watch_links;
 pub use self::admin::Connector;
 pub use self::list_watch::ListWatch;
 pub use self::lock::Lock;
+#[doc(hidden)]
+pub use self::pending_answer::PendingAnswer;
 pub use self::ranges::VersionCompared;
 pub use self::shard::ShardConnection;
 pub use self::watch::WatchStream;
@@ -288,31 +291,21 @@ impl Client {
         max_staleness_ms: u32,
         timeout: Option<Duration>,
     ) -> Result<Answer<Vec<OperationResult>>, ClientError> {
-        let answer = self.begin(operations, consistency, max_staleness_ms, timeout).await?;
-        Self::end(answer).await
+        self.submit(operations, consistency, max_staleness_ms, timeout).await
     }
 
-    /// Submits a request without waiting for the reply, so that several can be in flight.
-    async fn begin(
+    /// Like [`Client::request_with`], but the request begins at once, so that several can be in flight.
+    #[doc(hidden)]
+    pub fn submit(
         &self,
         operations: Vec<Operation>,
         consistency: Consistency,
         max_staleness_ms: u32,
         timeout: Option<Duration>,
-    ) -> Result<oneshot::Receiver<CallOutcome>, ClientError> {
+    ) -> PendingAnswer {
         let (reply, answer) = oneshot::channel();
-        self.send(DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply }).await?;
-        Ok(answer)
-    }
-
-    /// Waits for the end of a request.
-    async fn end(answer: oneshot::Receiver<CallOutcome>) -> Result<Answer<Vec<OperationResult>>, ClientError> {
-        match answer.await.map_err(|_| ClientError::Closed { outcome_unknown: true })?? {
-            ((position, term), CallReply::Results(value)) => Ok(Answer { value, position, term }),
-            (_, CallReply::Status(_)) => {
-                Err(ClientError::BadRequest { message: String::from("answered with a status") })
-            }
-        }
+        let command = DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply };
+        PendingAnswer::new(&self.commands, command, answer)
     }
 
     /// Returns the status of one shard of a node as JSON text.

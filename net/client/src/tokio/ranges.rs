@@ -66,11 +66,11 @@ impl Client {
                 let mut answers = Vec::with_capacity(some.len());
                 for (group, operation) in some {
                     let left = Some(time_left());
-                    let asked = self.begin(vec![operation.clone()], consistency, max_staleness_ms, left).await?;
+                    let asked = self.submit(vec![operation.clone()], consistency, max_staleness_ms, left);
                     answers.push((*group, asked));
                 }
                 for (group, answer) in answers {
-                    let (items, more) = listed(Self::end(answer).await?)?.value;
+                    let (items, more) = listed(answer.await?)?.value;
                     merge.answer(group, &items, more).map_err(malformed)?;
                 }
             }

@@ -14,6 +14,7 @@
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 
 use axum::Router;
 use axum::extract::{MatchedPath, Request, State};
@@ -26,14 +27,51 @@ use crate::auth::origin;
 use crate::counting::CountedRequest;
 use crate::grpc::keys::{self, KeyCalls};
 use crate::http::{self, kv};
-use crate::limits::answers::ClientOutbox;
+use crate::limits::answers::{ClientOutbox, Handling, answered};
 use crate::limits::leftovers::Leftovers;
 use crate::settings::OwnNode;
 use crate::state::GatewayState;
 use crate::telemetry::{Spans, TracedRequest};
 
-/// The future of a response.
-pub(crate) type Answering = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
+/// The future of a response: its handler, and what the guards do when that has ended.
+pub(crate) struct Answering {
+    handling: Handling,
+    leftovers: Option<Leftovers>,
+    counted: Option<CountedRequest>,
+    traced: Option<Box<TracedRequest>>,
+}
+
+impl Answering {
+    /// For a handler that passes the guards itself.
+    fn of(handling: Handling) -> Self {
+        Self { handling, leftovers: None, counted: None, traced: None }
+    }
+}
+
+impl Future for Answering {
+    type Output = Result<Response, Infallible>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        let mut response = ready!(self.handling.as_mut().poll(context));
+
+        // The response waits until the client has sent its whole body.
+        if let Some(leftovers) = self.leftovers.take().filter(Leftovers::are_expected) {
+            self.handling = Box::pin(async move {
+                leftovers.read().await;
+                response
+            });
+            return self.poll(context);
+        }
+
+        if let Some(counted) = self.counted.take() {
+            counted.answered(&response);
+        }
+        if let Some(traced) = self.traced.take() {
+            response = traced.end_with(response);
+        }
+        Poll::Ready(Ok(response))
+    }
+}
 
 /// The steps that all requests of a gateway share.
 pub(crate) struct Guards {
@@ -44,40 +82,26 @@ pub(crate) struct Guards {
 
 impl Guards {
     /// Checks a request, and lets `handle` answer it. `route` is the pattern that its path has matched.
-    fn pass<F: Future<Output = Response> + Send + 'static>(
+    fn pass(
         &self,
         source: &RequestSource,
         route: Option<&str>,
         mut request: Request,
-        handle: impl FnOnce(Request) -> F,
+        handle: impl FnOnce(Request) -> Handling,
     ) -> Answering {
         let settings = self.state.settings();
         let counted = CountedRequest::of(&request, &self.node);
         let traced =
             self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &mut request, route, source.scheme));
         let leftovers = Leftovers::of(&mut request, settings);
+
         let refusal = callers::refusal(&request, &source.identity, &self.state)
             .or_else(|| origin::refusal(&request, source, settings).map(IntoResponse::into_response));
-        let answer = match refusal {
-            Some(refusal) => Err(Box::new(refusal)),
-            None => Ok(Box::pin(handle(request))),
+        let handling = match refusal {
+            Some(refusal) => answered(refusal),
+            None => handle(request),
         };
-        Box::pin(async move {
-            let response = match answer {
-                Ok(handled) => handled.await,
-                Err(refusal) => *refusal,
-            };
-            if let Some(leftovers) = leftovers.filter(Leftovers::are_expected) {
-                Box::pin(leftovers.read()).await;
-            }
-            if let Some(counted) = counted {
-                counted.answered(&response);
-            }
-            Ok(match traced {
-                Some(traced) => traced.end_with(response),
-                None => response,
-            })
-        })
+        Answering { handling, leftovers, counted, traced }
     }
 
     /// Puts the guards before all routes, and before the answers for unknown routes and methods.
@@ -89,7 +113,7 @@ impl Guards {
 async fn pass_routed(State(guards): State<Arc<Guards>>, request: Request, next: Next) -> Result<Response, Infallible> {
     let source = RequestSource::of(request.extensions());
     let route = request.extensions().get::<MatchedPath>().cloned();
-    guards.pass(&source, route.as_ref().map(MatchedPath::as_str), request, |request| next.run(request)).await
+    guards.pass(&source, route.as_ref().map(MatchedPath::as_str), request, |request| Box::pin(next.run(request))).await
 }
 
 /// What a listener serves.
@@ -97,7 +121,7 @@ pub(crate) struct Entrance {
     guards: Arc<Guards>,
     router: Router,
     has_http_keys: bool,
-    grpc_keys: Option<Arc<KeyCalls>>,
+    grpc_keys: Option<KeyCalls>,
 }
 
 impl Entrance {
@@ -111,7 +135,7 @@ impl Entrance {
         let state = &guards.state;
         let routes = if has_http { http::router(state) } else { Router::new() };
         let routes = if has_grpc { routes.merge(crate::grpc::router(state)) } else { routes };
-        let grpc_keys = has_grpc.then(|| Arc::new(KeyCalls::new(state)));
+        let grpc_keys = has_grpc.then(|| KeyCalls::new(state));
         Self { has_http_keys: has_http, grpc_keys, ..Self::of_routes(guards, routes) }
     }
 
@@ -123,27 +147,34 @@ impl Entrance {
         mut request: Request,
     ) -> Answering {
         let source = connection.with_token_of(request.headers());
-        let outbox = Arc::clone(outbox);
-        if self.has_http_keys && kv::is_direct(&request) {
-            let state = self.guards.state.clone();
-            let lane = state.clients_lane();
-            let of_handler = Arc::clone(&source);
-            let handle = move |request| kv::answer(&state, &of_handler, request);
-            return self.guards.pass(&source, Some(kv::ROUTE), request, |request| lane.serve(outbox, request, handle));
+
+        // The router's way also serves a connection that has no space for responses, so no other way need wait for it.
+        if !outbox.is_full() {
+            let state = &self.guards.state;
+            if self.has_http_keys && kv::is_direct(&request) {
+                return self.guards.pass(&source, Some(kv::ROUTE), request, |request| {
+                    match state.http_lane().admit(Arc::clone(outbox), request.headers()) {
+                        Ok(admitted) => kv::answer(state, &source, admitted, request),
+                        Err(refusal) => answered(*refusal),
+                    }
+                });
+            }
+            if let Some(calls) = &self.grpc_keys
+                && request.uri().path().starts_with(keys::PREFIX)
+            {
+                return self.guards.pass(&source, Some(keys::ROUTE), request, |request| {
+                    match state.grpc_lane().admit(Arc::clone(outbox), request.headers()) {
+                        Ok(admitted) => calls.answer(&source, admitted, request),
+                        Err(refusal) => answered(*refusal),
+                    }
+                });
+            }
         }
-        if let Some(calls) = self.grpc_keys.clone()
-            && request.uri().path().starts_with(keys::PREFIX)
-        {
-            let lane = Arc::clone(&calls.lane);
-            let of_handler = Arc::clone(&source);
-            let handle = move |request| calls.answer(&of_handler, request);
-            return self
-                .guards
-                .pass(&source, Some(keys::ROUTE), request, |request| lane.serve(outbox, request, handle));
-        }
+
         request.extensions_mut().insert(source);
-        request.extensions_mut().insert(outbox);
-        Box::pin(self.router.clone().call(request))
+        request.extensions_mut().insert(Arc::clone(outbox));
+        let routed = self.router.clone().call(request);
+        Answering::of(Box::pin(async move { routed.await.into_response() }))
     }
 }
 

@@ -16,13 +16,13 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::http::Request;
 use axum::response::Response;
 use hyper::body::Incoming;
-use hyper::server::conn::{http1, http2};
+use hyper::server::conn::http1;
 use hyper::service::Service;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use ringraft_net::protocols::{HTTP2_BEGIN, Opening};
 use ringraft_net::socket::{self, SocketOptions};
@@ -40,9 +40,10 @@ use tracing::{debug, warn};
 use crate::auth::callers::{ClientIdentity, RequestSource};
 use crate::auth::unverified::UnverifiedClient;
 use crate::entrance::{Answering, Entrance};
+use crate::http2;
 use crate::limits::answers::ClientOutbox;
-use crate::limits::bodies::http2_windows;
 use crate::limits::slots::{ConnectionSlot, ConnectionSlots, SlotTicket};
+use crate::request_head::HEAD_BYTES_MAX;
 use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
 use crate::threads::Threads;
@@ -53,18 +54,10 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 const PEEK_PAUSE: Duration = Duration::from_millis(10);
 /// The start of every HTTP/2 connection. We wait for all of it, because keep-alive pings only start after it.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// Maximum size of a request head: the read buffer, or the decoded headers.
-const HEAD_BYTES_MAX: usize = 64 << 10;
 /// How long a client has to read a refusal or a TLS alert.
 const LAST_WORDS: Duration = Duration::from_millis(200);
 /// How many bytes of a refused client's input are read and dropped.
 const LAST_BYTES: u64 = 64 << 10;
-/// Maximum concurrent streams per HTTP/2 connection.
-const STREAMS_MAX: u32 = 1_024;
-/// Ping interval for an idle HTTP/2 connection.
-const PING_INTERVAL: Duration = Duration::from_secs(20);
-/// The connection is closed if a ping is unanswered for this long.
-const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where connections come from.
 pub(crate) enum Listener {
@@ -409,7 +402,6 @@ async fn connection<S: HttpSocket>(
 ) -> Result<(), AnyError> {
     let Admission { routes, watcher, mut slot } = admission;
     let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
-    let stream = TokioIo::new(stream);
     let connection = Arc::new(ClientOutbox::new(settings));
     let unverified =
         if let ClientIdentity::Unnamed(unverified) = &client { Some(Arc::clone(unverified)) } else { None };
@@ -454,35 +446,31 @@ impl Service<Request<Incoming>> for OfConnection {
         if let Some(ticket) = self.ticket.take() {
             ticket.settle();
         }
-        self.routes.call(&self.source, &self.outbox, request.map(Body::new))
+
+        // An empty body needs no allocation.
+        let request = request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) });
+        self.routes.call(&self.source, &self.outbox, request)
     }
 }
 
 async fn serve(
-    stream: TokioIo<impl HttpSocket>,
+    stream: impl HttpSocket,
     is_http2: bool,
     service: OfConnection,
     watcher: Watcher,
     settings: Arc<Settings>,
 ) -> Result<(), AnyError> {
     if is_http2 {
-        let mut builder = http2::Builder::new(TokioExecutor::new());
-        builder.timer(TokioTimer::new()).max_concurrent_streams(STREAMS_MAX);
-        builder.max_header_list_size(HEAD_BYTES_MAX as u32);
-        let (of_stream, of_connection) = http2_windows(&settings);
-        builder.initial_stream_window_size(of_stream).initial_connection_window_size(of_connection);
-        builder.keep_alive_interval(PING_INTERVAL).keep_alive_timeout(PING_TIMEOUT);
-        watcher.watch(builder.serve_connection(stream, service)).await?;
-    } else {
-        let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
-        // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
-        // hyper allows 100 headers by default. Setting that number would cost an allocation for each request.
-        // The buffer's size alone does not bound a head: hyper accepts one that is complete when the buffer outgrows it.
-        builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
-        watcher.watch(builder.serve_connection(stream, service)).await?;
+        return Ok(http2::serve(stream, service, watcher, &settings).await?);
     }
-    Ok(())
+
+    let mut builder = http1::Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
+    // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
+    // hyper allows 100 headers by default. Setting that number would cost an allocation for each request.
+    // The buffer's size alone does not bound a head: hyper accepts one that is complete when the buffer outgrows it.
+    builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
+    Ok(watcher.watch(builder.serve_connection(TokioIo::new(stream), service)).await?)
 }
 
 /// Peeks at a connection's first bytes to see whether it speaks HTTP/2.

@@ -30,7 +30,7 @@ pub(crate) struct Written {
 }
 
 impl Written {
-    fn first_time(answer: Answer<Vec<OperationResult>>) -> Self {
+    pub(crate) fn first_time(answer: Answer<Vec<OperationResult>>) -> Self {
         Self { answer, is_repeated: false, is_reply_lost_without_change: false }
     }
 }
@@ -46,7 +46,7 @@ impl GatewayState {
         let caller = self.check_operations(&operations)?;
         // Read-only requests are simply executed again; there is nothing to store.
         let Some(name) = name.filter(|_| operations.iter().any(commands::writes)) else {
-            let answer = self.ask(&caller, operations, Consistency::Linearizable, 0, timeout).await?;
+            let answer = self.ask(&caller, operations, Consistency::Linearizable, 0, timeout)?.answer().await?;
             return Ok(Written::first_time(answer));
         };
         let mark = mark(&operations).to_string();
@@ -54,7 +54,7 @@ impl GatewayState {
         let key = key.ok_or_else(|| Failure::bad_request("a request with an Idempotency-Key must name a key"))?;
         let name = digest::digest(&digest::SHA256, &[self.user()?.as_bytes(), name].join(&0));
         operations.push(Operation::command(&[b"ONCE", &key, name.as_ref(), mark.as_bytes(), KEPT_MS]));
-        let mut answer = self.ask(&caller, operations.clone(), Consistency::Linearizable, 0, timeout).await?;
+        let mut answer = self.ask(&caller, operations.clone(), Consistency::Linearizable, 0, timeout)?.answer().await?;
         let last = answer.value.pop();
         let Some(OperationResult::Reply(kept)) = last else { return Ok(Written::first_time(answer)) };
         operations.pop();

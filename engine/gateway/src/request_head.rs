@@ -3,6 +3,9 @@
 use axum::http::HeaderMap;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 
+/// Maximum size of a request head: the read buffer, or the decoded headers.
+pub(crate) const HEAD_BYTES_MAX: usize = 64 << 10;
+
 /// The batch route, whose operations may include reads.
 pub(crate) const BATCH: &str = "/batch";
 

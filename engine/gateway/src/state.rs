@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use ringraft_access::{AuditEvent, Caller, ClusterRight, Denied, Refusal, Refusals, Usages, change, identity};
-use ringraft_client::tokio::{Answer, Client, ListWatch, WatchStream};
+use ringraft_client::tokio::{Answer, Client, ListWatch, PendingAnswer, WatchStream};
 use ringraft_client::watch::WatchFrom;
 use ringraft_client::{ClientError, ClusterInfo, RangePage, RangeQuery, prefix_end};
 use ringraft_net::slots;
@@ -24,9 +24,9 @@ use crate::auth::unverified::UnverifiedClient;
 use crate::errors::{Code, Failure, Unanswered};
 use crate::limits::answers::Lane;
 use crate::operator::Operator;
-use crate::pacing;
+use crate::pacing::{self, OpenWrite};
 use crate::settings::{Settings, Sources};
-use crate::telemetry::{SampledWrites, Timelines};
+use crate::telemetry::{SampledWrites, SentWrite, Timelines};
 use crate::view::{ClusterView, Views};
 
 /// Polling interval while waiting for the cluster to become known.
@@ -94,8 +94,9 @@ struct OfGateway {
     watches: Arc<Semaphore>,
     /// The gateway has been asked to stop.
     is_ending: watch::Sender<bool>,
-    /// The limits for client requests and for operator requests.
-    lanes: [Arc<Lane>; 2],
+    http_lane: Arc<Lane>,
+    grpc_lane: Arc<Lane>,
+    operators_lane: Arc<Lane>,
     views: Arc<Views>,
     /// The number of groups, which never changes.
     groups: OnceLock<u32>,
@@ -136,6 +137,38 @@ fn answer_bytes(result: &OperationResult) -> usize {
     }
 }
 
+/// A request that is on its way to the cluster.
+pub(crate) struct Asked<'a> {
+    state: &'a GatewayState,
+    /// The answer counts against the caller's rate limit.
+    is_limited: bool,
+    _open: Option<OpenWrite>,
+    sent: Option<Box<SentWrite<'a>>>,
+    answer: PendingAnswer,
+}
+
+impl Asked<'_> {
+    pub(crate) async fn answer(&mut self) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
+        let explaining = match (&mut self.answer).await {
+            Ok(answer) => {
+                self.note(&answer);
+                return Ok(answer);
+            }
+            Err(error) => Box::pin(self.state.inner.client.explain(error)),
+        };
+        Err(explaining.await.into())
+    }
+
+    fn note(&mut self, answer: &Answer<Vec<OperationResult>>) {
+        if let Some(sent) = self.sent.take() {
+            sent.end(answer.position);
+        }
+        if self.is_limited {
+            self.state.add(answer.value.iter().map(answer_bytes).sum());
+        }
+    }
+}
+
 /// The node that should handle a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriteRoute {
@@ -160,14 +193,16 @@ impl GatewayState {
         let operator = Operator::new(client.clone(), &settings);
         let views = Arc::new(Views::new(operator.clone(), settings.node));
         let (groups, is_ending) = (OnceLock::new(), watch::Sender::new(false));
-        let lanes = [Lane::of_clients(&settings), Lane::of_operators(&settings)];
+        let http_lane = Lane::of_clients(&settings);
         let (usages, refusals, started) = (Mutex::default(), Mutex::default(), Instant::now());
         let shared = Arc::new(OfGateway {
             watches: Arc::new(Semaphore::new(settings.watches_max)),
+            grpc_lane: http_lane.beside(),
+            http_lane,
+            operators_lane: Lane::of_operators(&settings),
             settings,
             sources,
             is_ending,
-            lanes,
             views,
             groups,
             usages,
@@ -323,60 +358,58 @@ impl GatewayState {
         &self.inner.shared.settings
     }
 
-    /// The limits for client requests.
-    pub(crate) fn clients_lane(&self) -> Arc<Lane> {
-        self.inner.shared.lanes[0].clone()
+    /// The limits for the requests of HTTP clients.
+    pub(crate) fn http_lane(&self) -> Arc<Lane> {
+        Arc::clone(&self.inner.shared.http_lane)
+    }
+
+    /// The limits for the calls of gRPC clients.
+    pub(crate) fn grpc_lane(&self) -> Arc<Lane> {
+        Arc::clone(&self.inner.shared.grpc_lane)
     }
 
     /// The limits for operator requests.
     pub(crate) fn operators_lane(&self) -> Arc<Lane> {
-        self.inner.shared.lanes[1].clone()
+        Arc::clone(&self.inner.shared.operators_lane)
     }
 
-    /// Authorizes operations of one group and executes them atomically; see [`Client::request_with`].
-    pub(crate) async fn request(
+    /// Authorizes operations of one group, and begins to execute them atomically; see [`Client::request_with`].
+    pub(crate) fn request(
         &self,
         operations: Vec<Operation>,
         consistency: Consistency,
         max_staleness_ms: u32,
         timeout: Option<Duration>,
-    ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
+    ) -> Result<Asked<'_>, Failure> {
         let caller = self.check_operations(&operations)?;
-        self.ask(&caller, operations, consistency, max_staleness_ms, timeout).await
+        self.ask(&caller, operations, consistency, max_staleness_ms, timeout)
     }
 
-    /// Like `request`, for operations that are already authorized.
-    pub(crate) async fn ask(
+    /// Begins a request whose operations are already authorized.
+    pub(crate) fn ask(
         &self,
         caller: &Caller,
         operations: Vec<Operation>,
         consistency: Consistency,
         max_staleness_ms: u32,
         timeout: Option<Duration>,
-    ) -> Result<Answer<Vec<OperationResult>>, Unanswered> {
+    ) -> Result<Asked<'_>, Failure> {
         self.fits(&operations)?;
-        // Cap a user's timeout, so that no request runs long after the user's permissions are revoked.
-        let is_bound = caller.name().is_some();
-        let timeout = timeout
-            .map(|timeout| if is_bound { timeout.min(self.inner.shared.settings.request_timeout) } else { timeout });
         let bytes = operations.iter().map(|operation| operation.as_operation_ref().payload_bytes()).sum();
         self.take(caller, operations.len(), bytes)?;
 
-        let writes = operations.iter().any(is_write);
-        let _open = pacing::begin_request(writes);
-        let sent = self.sampled.as_deref().filter(|_| writes).map(SampledWrites::begin);
-        let answer = match self.inner.client.request_with(operations, consistency, max_staleness_ms, timeout).await {
-            Ok(answer) => answer,
-            failed => Box::pin(self.inner.client.explained(failed)).await?,
-        };
-        if let Some(sent) = sent {
-            sent.end(answer.position);
-        }
+        // Cap a user's timeout, so that no request runs long after the user's permissions are revoked.
+        let timeout_max = if caller.name().is_some() { self.settings().request_timeout } else { Duration::MAX };
+        let timeout = timeout.map(|timeout| timeout.min(timeout_max));
 
-        if caller.limits().is_some() {
-            self.add(answer.value.iter().map(answer_bytes).sum());
-        }
-        Ok(answer)
+        let writes = operations.iter().any(is_write);
+        Ok(Asked {
+            state: self,
+            is_limited: caller.limits().is_some(),
+            _open: pacing::begin_request(writes),
+            sent: self.sampled.as_deref().filter(|_| writes).map(|sampled| Box::new(sampled.begin())),
+            answer: self.inner.client.submit(operations, consistency, max_staleness_ms, timeout),
+        })
     }
 
     /// Reads a page of keys; see [`Client::range_with`].
@@ -509,9 +542,14 @@ impl GatewayState {
     /// # Errors
     /// No node answers.
     pub async fn groups(&self) -> Result<u32, Failure> {
-        if let Some(groups) = self.inner.shared.groups.get() {
-            return Ok(*groups);
+        match self.inner.shared.groups.get() {
+            Some(groups) => Ok(*groups),
+            // Boxed, so that the futures of the requests after the first stay small.
+            None => Box::pin(self.learn_groups()).await,
         }
+    }
+
+    async fn learn_groups(&self) -> Result<u32, Failure> {
         let deadline = Instant::now() + self.inner.shared.settings.request_timeout;
         loop {
             let info = self.inner.client.info().await?;

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use ringraft_client::tokio::Answer;
 use ringraft_net::slots;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 use tokio::time::{Instant, timeout_at};
@@ -63,29 +64,38 @@ impl CallContext {
         freshness: Freshness,
     ) -> Result<(kv::Position, Vec<OperationResult>), Problem> {
         let Freshness { consistency, max_staleness_ms } = freshness;
-        let answer = self.state.request(operations, consistency, max_staleness_ms, Some(self.timeout)).await?;
-        let Position { group, index, position } = answer.position;
-        Ok((kv::Position { group, index, position, term: answer.term }, answer.value))
+        let answer =
+            self.state.request(operations, consistency, max_staleness_ms, Some(self.timeout))?.answer().await?;
+        Ok((position_of(&answer), answer.value))
     }
 
-    /// Executes one operation.
-    pub(super) async fn ask_one(
+    /// Executes one operation. It begins with this call, so the future need not keep space for it.
+    pub(super) fn ask_one(
         &self,
         operation: Operation,
         freshness: Freshness,
-    ) -> Result<(kv::Position, OperationResult), Status> {
+    ) -> impl Future<Output = Result<(kv::Position, OperationResult), Status>> {
         let slot = operation.as_operation_ref().key().map(slots::slot);
-        let (position, results) = match self.ask(vec![operation], freshness).await {
-            Ok(answer) => answer,
-            Err(error) => return Err(Box::pin(self.problem(error, slot)).await.into()),
-        };
-        let result = results.into_iter().next().ok_or_else(|| internal("the node answered without a result"))?;
-        Ok((position, result))
+        let Freshness { consistency, max_staleness_ms } = freshness;
+        let mut asked = self.state.request(vec![operation], consistency, max_staleness_ms, Some(self.timeout));
+        async move {
+            let explaining = match &mut asked {
+                Ok(asked) => match asked.answer().await {
+                    Ok(answer) => return only_result(answer),
+                    Err(error) => Box::pin(self.problem(error.into(), slot)),
+                },
+                Err(refusal) => Box::pin(self.problem(refusal.clone().into(), slot)),
+            };
+            Err(explaining.await.into())
+        }
     }
 
     /// Executes one write.
-    pub(super) async fn write(&self, operation: Operation) -> Result<(kv::Position, OperationResult), Status> {
-        self.ask_one(operation, Freshness::default()).await
+    pub(super) fn write(
+        &self,
+        operation: Operation,
+    ) -> impl Future<Output = Result<(kv::Position, OperationResult), Status>> {
+        self.ask_one(operation, Freshness::default())
     }
 
     /// Number of groups of the cluster.
@@ -100,6 +110,17 @@ impl CallContext {
         let group = slots::group_of_slot(slot, view.groups.max(1));
         problem.in_group(group, Some(&view))
     }
+}
+
+fn only_result(answer: Answer<Vec<OperationResult>>) -> Result<(kv::Position, OperationResult), Status> {
+    let position = position_of(&answer);
+    let result = answer.value.into_iter().next().ok_or_else(|| internal("the node answered without a result"))?;
+    Ok((position, result))
+}
+
+fn position_of<T>(answer: &Answer<T>) -> kv::Position {
+    let Position { group, index, position } = answer.position;
+    kv::Position { group, index, position, term: answer.term }
 }
 
 /// The version written by the request at this position.

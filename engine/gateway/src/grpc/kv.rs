@@ -2,6 +2,8 @@
 //!
 //! Invariant: a write that was not applied because a comparison failed is an answer, not an error.
 
+use std::mem::take;
+
 use ringraft_client::{result_of_commands, write_as_commands};
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult, items};
@@ -47,13 +49,13 @@ impl KvService for KvApi {
     type WatchStream = WatchResponses;
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
-        let (call, message) = self.take(request)?;
-        put(call, message).await.map(Response::new)
+        let (call, mut message) = self.take(request)?;
+        put(&call, &mut message).await.map(Response::new)
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetResponse>, Status> {
-        let (call, message) = self.take(request)?;
-        get(call, message).await.map(Response::new)
+        let (call, mut message) = self.take(request)?;
+        get(&call, &mut message).await.map(Response::new)
     }
 
     async fn delete(&self, request: Request<DeleteRequest>) -> Result<Response<DeleteResponse>, Status> {
@@ -134,19 +136,26 @@ impl KvService for KvApi {
     }
 }
 
-pub(super) async fn put(call: CallContext, message: PutRequest) -> Result<PutResponse, Status> {
-    let PutRequest { key, value, ttl_ms } = message;
-    let (position, result) = write(&call, Operation::Put { key, value }, ttl_ms, false).await?;
+/// Takes the key and the value out of `message`. A future would hold an argument that it owns twice.
+pub(super) async fn put(call: &CallContext, message: &mut PutRequest) -> Result<PutResponse, Status> {
+    let operation = Operation::Put { key: take(&mut message.key), value: take(&mut message.value) };
+    let (position, result) = if message.ttl_ms == 0 {
+        call.write(operation).await?
+    } else {
+        Box::pin(write(call, operation, message.ttl_ms, false)).await?
+    };
     let replaced = matches!(result, OperationResult::Put { replaced: true });
     Ok(PutResponse { position: Some(position), replaced, version: version(&position) })
 }
 
-pub(super) async fn get(call: CallContext, message: GetRequest) -> Result<GetResponse, Status> {
-    let GetRequest { key, consistency, max_staleness_ms, with_version } = message;
-    let freshness = Freshness::of(consistency, max_staleness_ms)?;
-    if with_version {
-        return get_with_version(&call, key, freshness).await;
+/// Takes the key out of `message`.
+pub(super) async fn get(call: &CallContext, message: &mut GetRequest) -> Result<GetResponse, Status> {
+    let freshness = Freshness::of(message.consistency, message.max_staleness_ms)?;
+    let key = take(&mut message.key);
+    if message.with_version {
+        return Box::pin(get_with_version(call, key, freshness)).await;
     }
+
     let (position, result) = call.ask_one(Operation::Get { key }, freshness).await?;
     let OperationResult::Value(value) = result else { return Err(unexpected(&result)) };
     Ok(GetResponse { position: Some(position), found: value.is_some(), value: value.unwrap_or_default(), version: 0 })

@@ -47,11 +47,11 @@ const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// The routes of the gRPC services.
 pub fn router(state: &GatewayState) -> Router {
     let bytes_max = state.settings().body_bytes_max;
-    let KeyCalls { service: kv, lane, .. } = KeyCalls::new(state);
+    let kv = KeyCalls::new(state).service;
     let admin = AdminServiceServer::new(admin::AdminApi::new(state.clone())).max_decoding_message_size(bytes_max);
     let health = HealthServer::new(HealthService::new(state.clone())).max_decoding_message_size(bytes_max);
     let mut routes = Router::new()
-        .route(&path_of(&kv), any_service(kv).layer(from_fn_with_state(lane, bounded)))
+        .route(&path_of(&kv), any_service(kv).layer(from_fn_with_state(state.grpc_lane(), bounded)))
         .route(&path_of(&admin), any_service(admin).layer(from_fn_with_state(state.operators_lane(), bounded)))
         .route_service(&path_of(&health), health);
     // Serve both versions, because older tools only know v1alpha.

@@ -99,7 +99,10 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
         let state = state.clone();
         let part: Vec<_> = offsets.iter().map(|offset| operations[*offset].clone()).collect();
         asked.spawn(async move {
-            let answered = state.request(part, consistency, staleness, timeout).await.map_err(Failure::from);
+            let answered = match state.request(part, consistency, staleness, timeout) {
+                Ok(mut asked) => asked.answer().await.map_err(Failure::from),
+                Err(refusal) => Err(refusal),
+            };
             (group, offsets, answered)
         });
     }
@@ -122,7 +125,7 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
         None => json_with(status_of(&failures, none_done), &body),
     };
     if operations.iter().all(|operation| matches!(operation, Operation::Get { .. })) {
-        response.extensions_mut().insert(Again { head, body: bytes });
+        response.extensions_mut().insert(Box::new(Again { head, body: bytes }));
     }
     Ok(response)
 }

@@ -13,20 +13,41 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::timeout;
 
 use crate::errors::{Code, Failure};
+use crate::limits::bodies::arrived;
 use crate::request_head::declared_length;
 use crate::settings::Settings;
 
 /// The bytes of a request's body.
-pub(super) async fn read(headers: &HeaderMap, body: Body, settings: &Settings) -> Result<Bytes, Failure> {
-    let max = settings.body_bytes_max;
-    let too_large = || Failure::new(Code::TooLarge, format!("the body is longer than {max} bytes"));
-    if declared_length(headers).is_some_and(|length| length > max) {
-        return Err(too_large());
+pub(super) async fn read(headers: &HeaderMap, mut body: Body, settings: &Settings) -> Result<Bytes, Failure> {
+    read_declared(declared_length(headers), &mut body, settings).await
+}
+
+/// Like [`read`], for a request whose head has `declared` this length.
+pub(super) async fn read_declared(
+    declared: Option<usize>,
+    body: &mut Body,
+    settings: &Settings,
+) -> Result<Bytes, Failure> {
+    if declared.is_some_and(|length| length > settings.body_bytes_max) {
+        return Err(too_large(settings));
     }
-    let collected = Limited::new(body, max).collect();
+
+    // Most bodies arrive with their head, and then need no timer.
+    if let Some(bytes) = arrived(body, settings.body_bytes_max) {
+        return Ok(bytes);
+    }
+    Box::pin(await_rest(body, settings)).await
+}
+
+fn too_large(settings: &Settings) -> Failure {
+    Failure::new(Code::TooLarge, format!("the body is longer than {} bytes", settings.body_bytes_max))
+}
+
+async fn await_rest(body: &mut Body, settings: &Settings) -> Result<Bytes, Failure> {
+    let collected = Limited::new(body, settings.body_bytes_max).collect();
     match timeout(settings.body_timeout, collected).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large(settings)),
         Ok(Err(error)) => Err(Failure::bad_request(format!("the body is incomplete: {error}"))),
         Err(_) => {
             let message = format!("the body did not arrive within {:?}", settings.body_timeout);
@@ -63,16 +84,16 @@ pub(super) fn kind(headers: &HeaderMap) -> Result<BodyKind, Failure> {
     check_encoding(headers)?;
     let Some(given) = headers.get(CONTENT_TYPE) else { return Ok(BodyKind::Json) };
     let text = given.to_str().unwrap_or_default();
-    let essence = text.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    match essence.as_str() {
-        "application/json" | "application/x-www-form-urlencoded" => Ok(BodyKind::Json),
-        "application/octet-stream" | "text/plain" => Ok(BodyKind::Raw),
-        _ => {
-            let message =
-                "Content-Type must be application/json, or application/octet-stream or text/plain for a value";
-            Err(Failure::new(Code::UnsupportedMediaType, message))
-        }
+    let essence = text.split(';').next().unwrap_or_default().trim();
+    let is_one_of = |types: [&str; 2]| types.iter().any(|known| essence.eq_ignore_ascii_case(known));
+    if is_one_of(["application/json", "application/x-www-form-urlencoded"]) {
+        return Ok(BodyKind::Json);
     }
+    if is_one_of(["application/octet-stream", "text/plain"]) {
+        return Ok(BodyKind::Raw);
+    }
+    let message = "Content-Type must be application/json, or application/octet-stream or text/plain for a value";
+    Err(Failure::new(Code::UnsupportedMediaType, message))
 }
 
 /// Reads a JSON object.

@@ -59,13 +59,28 @@ pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Failure> {
     }
 }
 
-/// Whether the reader has this version already.
-pub(super) fn has_version(headers: &HeaderMap, found: u64) -> bool {
-    let tags = headers.get_all(IF_NONE_MATCH).into_iter().filter_map(|value| value.to_str().ok());
-    tags.flat_map(|tags| tags.split(',')).any(|tag| {
-        let tag = tag.trim();
-        tag == "*" || version(tag.trim_start_matches("W/")) == Some(found)
-    })
+/// The versions that a reader has already.
+#[derive(Clone, Debug, Default)]
+pub(super) struct KnownVersions {
+    is_any: bool,
+    versions: Vec<u64>,
+}
+
+impl KnownVersions {
+    /// Parses `If-None-Match` for a read.
+    pub(super) fn of(headers: &HeaderMap) -> Self {
+        let mut known = Self::default();
+        let tags = headers.get_all(IF_NONE_MATCH).into_iter().filter_map(|value| value.to_str().ok());
+        for tag in tags.flat_map(|tags| tags.split(',')).map(str::trim) {
+            known.is_any |= tag == "*";
+            known.versions.extend(version(tag.trim_start_matches("W/")));
+        }
+        known
+    }
+
+    pub(super) fn has(&self, found: u64) -> bool {
+        self.is_any || self.versions.contains(&found)
+    }
 }
 
 /// Whether the client asks for JSON instead of the default line of text.
@@ -123,7 +138,7 @@ mod tests {
     #[test]
     fn readers_that_have_a_version() {
         for (tags, has) in [("\"7\"", true), ("\"6\", W/\"7\"", true), ("*", true), ("\"6\"", false), ("7", false)] {
-            assert_eq!(has_version(&headers(&[(IF_NONE_MATCH, tags)]), 7), has, "{tags}");
+            assert_eq!(KnownVersions::of(&headers(&[(IF_NONE_MATCH, tags)])).has(7), has, "{tags}");
         }
     }
 

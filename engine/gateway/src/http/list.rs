@@ -33,7 +33,7 @@ pub(super) async fn list(CallerState(state): CallerState, uri: Uri) -> HandlerRe
     Ok(json_ok(&json!({ "items": items, "next": next })))
 }
 
-fn range(query: &Query) -> Result<RangeQuery, Failure> {
+fn range(query: &Query<'_>) -> Result<RangeQuery, Failure> {
     let (start, end) = (query.bytes("start"), query.bytes("end"));
     let mut range = match query.bytes("prefix") {
         Some(_) if start.is_some() || end.is_some() => {

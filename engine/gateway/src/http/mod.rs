@@ -57,7 +57,7 @@ fn clients(state: &GatewayState) -> Router {
         .route("/kv", get(list::list))
         .route(BATCH, post(batch::batch))
         .route("/commands", post(commands::run))
-        .route_layer(middleware::from_fn_with_state(state.clients_lane(), bounded))
+        .route_layer(middleware::from_fn_with_state(state.http_lane(), bounded))
         .with_state(state.clone())
 }
 

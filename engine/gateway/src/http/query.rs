@@ -3,7 +3,7 @@
 //! Invariants: keys are bytes, not text; an invalid escape, an unknown parameter or a duplicate parameter is an error
 //! and is never ignored.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -14,33 +14,37 @@ use crate::errors::Failure;
 
 /// The parameters of a query.
 #[derive(Debug, Default)]
-pub(super) struct Query {
-    values: BTreeMap<String, Vec<u8>>,
+pub(super) struct Query<'a> {
+    values: Vec<(&'static str, Cow<'a, [u8]>)>,
 }
 
-impl Query {
+impl<'a> Query<'a> {
     /// Parses a query, accepting only the `known` parameters.
-    pub(super) fn of(uri: &Uri, known: &[&str]) -> Result<Self, Failure> {
-        let mut values = BTreeMap::new();
+    pub(super) fn of(uri: &'a Uri, known: &[&'static str]) -> Result<Self, Failure> {
+        let mut query = Self::default();
         for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let name = String::from_utf8(form_decoded(name)?).unwrap_or_default();
-            if !known.contains(&name.as_str()) {
+            let given = form_decoded(name)?;
+            let Some(name) = known.iter().find(|name| name.as_bytes() == &*given) else {
+                let name = std::str::from_utf8(&given).unwrap_or_default();
                 let known = if known.is_empty() { String::from("none") } else { known.join(", ") };
                 return Err(Failure::bad_request(format!(
                     "unknown query parameter {name:?}; known parameters: {known}"
                 )));
-            }
-            if values.insert(name.clone(), form_decoded(value)?).is_some() {
+            };
+
+            let value = form_decoded(value)?;
+            if query.bytes(name).is_some() {
                 return Err(Failure::bad_request(format!("query parameter {name:?} is given more than once")));
             }
+            query.values.push((name, value));
         }
-        Ok(Self { values })
+        Ok(query)
     }
 
     /// The bytes of a parameter.
     pub(super) fn bytes(&self, name: &str) -> Option<&[u8]> {
-        self.values.get(name).map(Vec::as_slice)
+        self.values.iter().find(|(given, _)| *given == name).map(|(_, value)| &**value)
     }
 
     /// The text of a parameter.
@@ -105,16 +109,19 @@ pub(super) fn decoded(text: &str) -> Result<Vec<u8>, Failure> {
 }
 
 /// Percent-decodes part of a query, where a plus is a space.
-fn form_decoded(text: &str) -> Result<Vec<u8>, Failure> {
-    decoded(&text.replace('+', " "))
+fn form_decoded(text: &str) -> Result<Cow<'_, [u8]>, Failure> {
+    if !text.contains(['%', '+']) {
+        return Ok(Cow::Borrowed(text.as_bytes()));
+    }
+    decoded(&text.replace('+', " ")).map(Cow::Owned)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn query(text: &str, known: &[&str]) -> Result<Query, Failure> {
-        Query::of(&format!("/x?{text}").parse().unwrap(), known)
+    fn query(text: &str, known: &[&'static str]) -> Result<Query<'static>, Failure> {
+        Query::of(Box::leak(Box::new(format!("/x?{text}").parse().unwrap())), known)
     }
 
     #[test]

@@ -38,7 +38,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::bodies::{Bodies, BodyShare};
+use super::bodies::{Bodies, BodyShare, NoMemory};
 use crate::errors::{Code, Failure};
 use crate::grpc::status;
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
@@ -85,6 +85,16 @@ impl ClientOutbox {
         let [turns, space] = [(); 2].map(|()| Arc::new(Semaphore::new(space_max as usize)));
         let turn = AtomicU32::new(units(FIRST_BYTES).min(space_max));
         Self { turns, turn, space, space_max, leaving: Mutex::default(), begun: Notify::new() }
+    }
+
+    /// Whether unsent responses take all of the connection's space.
+    pub(crate) fn is_full(&self) -> bool {
+        self.space.available_permits() == 0
+    }
+
+    /// A turn for another read, if that needs no waiting.
+    fn turn_now(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.turns).try_acquire_many_owned(self.turn.load(Ordering::Relaxed)).ok()
     }
 
     /// Waits until the connection may start another read.
@@ -136,6 +146,11 @@ type Space = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
 /// The future of a running request handler.
 pub(crate) type Handling = Pin<Box<dyn Future<Output = Response> + Send>>;
 
+/// A handler that has its response already.
+pub(crate) fn answered(response: Response) -> Handling {
+    Box::pin(std::future::ready(response))
+}
+
 /// The limits for one class of requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Lane {
@@ -169,37 +184,18 @@ impl Lane {
         Arc::new(Self { slots: Some(Arc::new(Semaphore::new(self.settings.requests_max))), ..self.clone() })
     }
 
-    /// Lets `handle` answer a request, within the limits.
-    pub(crate) async fn serve(
+    /// Counts a request of this connection among those in progress.
+    pub(crate) fn admit(
         self: Arc<Self>,
         connection: Arc<ClientOutbox>,
-        mut request: Request,
-        mut handle: impl FnMut(Request) -> Handling,
-    ) -> Response {
-        let is_grpc = is_grpc(request.headers());
-        let share = self.bodies.count(&mut request);
-        let answer = match self.slots.clone().map(Semaphore::try_acquire_owned).transpose() {
-            Err(_) => Err(Failure::new(Code::Overloaded, "this node has reached its limit of concurrent requests")),
-            Ok(_slot) if is_grpc && is_stream(request.uri().path()) => Ok(handle(request).await),
-            // Boxed, so that the future of a plain write stays small.
-            Ok(slot) if may_be_long(&request) || connection.space.available_permits() == 0 => {
-                Box::pin(deliver(&self, connection, request, handle, slot)).await
-            }
-            Ok(slot) => {
-                let mut response = handle(request).await;
-                whole(response.body_mut()).await.and_then(|(bytes, trailers)| {
-                    let space = self.space_now(&connection, bytes.len()).ok_or_else(|| dropped(response.status()))?;
-                    *response.body_mut() =
-                        Body::new(Outgoing { bytes, trailers, hold: Hold::new(connection, slot, space) });
-                    Ok(response)
-                })
-            }
+        head: &HeaderMap,
+    ) -> Result<Admitted, Box<Response>> {
+        let is_grpc = is_grpc(head);
+        let Ok(slot) = self.slots.clone().map(Semaphore::try_acquire_owned).transpose() else {
+            let failure = Failure::new(Code::Overloaded, "this node has reached its limit of concurrent requests");
+            return Err(Box::new(refusal(failure, is_grpc)));
         };
-        match BodyShare::check(share.as_deref()).and(answer) {
-            Ok(response) => response,
-            Err(failure) if is_grpc => status::of(failure).into_http(),
-            Err(failure) => failure.into_response(),
-        }
+        Ok(Admitted { lane: self, connection, slot, share: None, is_grpc, until: None })
     }
 
     fn units_of(&self, connection: &ClientOutbox, bytes: usize) -> u32 {
@@ -224,6 +220,156 @@ impl Lane {
     }
 }
 
+/// A request that a lane has admitted, until its response is made.
+pub(crate) struct Admitted {
+    lane: Arc<Lane>,
+    connection: Arc<ClientOutbox>,
+    slot: Option<OwnedSemaphorePermit>,
+    share: Option<Arc<BodyShare>>,
+    is_grpc: bool,
+    /// When its waits for a turn and for space end. It is set by the first of them.
+    until: Option<Instant>,
+}
+
+impl Admitted {
+    /// Counts the request's body while it is read.
+    pub(crate) fn count_body(&mut self, request: &mut Request) {
+        self.share = self.lane.bodies.count(request);
+    }
+
+    /// Counts a body that was read whole.
+    pub(crate) fn count_arrived(&mut self, bytes: usize) -> Result<(), NoMemory> {
+        self.share = self.lane.bodies.count_arrived(bytes)?;
+        Ok(())
+    }
+
+    /// Serves any request: `handle` answers it, and answers a read again if its response finds no space.
+    pub(crate) async fn serve(mut self, mut request: Request, mut handle: impl FnMut(Request) -> Handling) -> Response {
+        self.count_body(&mut request);
+        if self.is_grpc && is_stream(request.uri().path()) {
+            let response = handle(request).await;
+            return self.checked(Ok(response));
+        }
+
+        let may_be_long = may_be_long(&request);
+        if !may_be_long && !self.connection.is_full() {
+            let mut response = handle(request).await;
+            return self.respond_once(&mut response).await;
+        }
+
+        let answer = match saved(request, &self.lane.settings).await {
+            Ok((request, mut again)) => {
+                let mut first = Some(request);
+                let attempt = |reported: Option<Box<Again>>| {
+                    again = again.take().or(reported);
+                    first.take().or_else(|| again.as_deref().map(Again::request)).map(&mut handle)
+                };
+                self.deliver(may_be_long, attempt).await
+            }
+            Err(failure) => Err(failure),
+        };
+        self.checked(answer)
+    }
+
+    /// Serves a read that needs nothing of its request any more. Each call of `read` begins it anew.
+    pub(crate) fn serve_read(mut self, mut read: impl FnMut() -> Handling + Send + 'static) -> Handling {
+        Box::pin(async move {
+            let answer = self.deliver(true, |_| Some(read())).await;
+            self.checked(answer)
+        })
+    }
+
+    /// Serves a request that its handler has refused at once. The response counts until it is written, like any other.
+    pub(crate) fn refuse(mut self, mut response: Response) -> Handling {
+        Box::pin(async move { self.respond_once(&mut response).await })
+    }
+
+    /// Takes the response to a request that cannot be repeated, such as a write.
+    pub(crate) async fn respond_once(&mut self, response: &mut Response) -> Response {
+        let answer = whole(response.body_mut()).await.and_then(|body| {
+            let space = self.lane.space_now(&self.connection, body.bytes.len());
+            let space = space.ok_or_else(|| dropped(response.status()))?;
+            Ok(self.hold(std::mem::take(response), body, space))
+        });
+        self.checked(answer)
+    }
+
+    /// Serves a request that may have to wait: for a turn if it `may_be_long`, or for space.
+    ///
+    /// `attempt` begins its handler, and gets what the last response has said on how to repeat it. It returns `None` if the
+    /// request cannot be repeated.
+    async fn deliver(
+        &mut self,
+        may_be_long: bool,
+        mut attempt: impl FnMut(Option<Box<Again>>) -> Option<Handling>,
+    ) -> Result<Response, Failure> {
+        // Each wait is boxed, so that the futures of the many requests that never wait stay small.
+        let mut turn = if may_be_long { self.connection.turn_now() } else { None };
+        if may_be_long && turn.is_none() {
+            turn = Box::pin(timeout_at(self.until(), self.connection.turn())).await.map_err(|_| full())?;
+        }
+        if self.connection.is_full() {
+            // The response would have to wait anyway.
+            drop(Box::pin(timeout_at(self.until(), self.connection.space.acquire())).await.map_err(|_| full())?);
+        }
+
+        let mut handling = attempt(None);
+        let mut space = None;
+        let mut covered_bytes = SHORT_BYTES;
+        loop {
+            let mut response = InTurn { handling, turn: &mut turn }.await;
+            let body = whole(response.body_mut()).await?;
+            let bytes = body.bytes.len();
+            if turn.is_some() {
+                self.connection.has_read(bytes);
+            }
+            if bytes <= covered_bytes {
+                return Ok(self.hold(response, body, space));
+            }
+
+            // The space of an earlier attempt is too small. It may be just what the larger space lacks.
+            drop(space);
+            if let Some(space) = self.lane.space_now(&self.connection, bytes) {
+                return Ok(self.hold(response, body, space));
+            }
+
+            // Do not keep the response while waiting for space. Drop it, and repeat the request.
+            handling = attempt(response.extensions_mut().remove());
+            if handling.is_none() {
+                return Err(dropped(response.status()));
+            }
+            drop((response, body));
+            space = Box::pin(timeout_at(self.until(), self.lane.space(&self.connection, bytes)))
+                .await
+                .map_err(|_| full())?;
+            covered_bytes = bytes;
+        }
+    }
+
+    fn until(&mut self) -> Instant {
+        *self.until.get_or_insert_with(|| Instant::now() + self.lane.settings.request_timeout)
+    }
+
+    /// Gives a response its body back, which keeps the request's slot and `space` until it is written.
+    fn hold(&mut self, mut response: Response, body: WholeBody, space: Space) -> Response {
+        let hold = Hold::new(Arc::clone(&self.connection), self.slot.take(), space);
+        *response.body_mut() = Body::new(Outgoing { body, hold });
+
+        // It has a copy of the request.
+        response.extensions_mut().remove::<Box<Again>>();
+        response
+    }
+
+    /// The response for this answer. A handler whose body was cut off for lack of memory has named another cause.
+    fn checked(&self, answer: Result<Response, Failure>) -> Response {
+        BodyShare::check(self.share.as_deref()).and(answer).unwrap_or_else(|failure| refusal(failure, self.is_grpc))
+    }
+}
+
+fn refusal(failure: Failure, is_grpc: bool) -> Response {
+    if is_grpc { status::of(failure).into_http() } else { failure.into_response() }
+}
+
 /// A saved read-only request that can be repeated.
 #[derive(Clone, Debug)]
 pub(crate) struct Again {
@@ -237,19 +383,21 @@ impl Again {
     }
 }
 
-/// Saves a copy of the request if its head shows that it is read-only. A handler that only finds this out later puts an
-/// [`Again`] into its response's extensions.
-async fn repeatable(request: Request, settings: &Settings) -> Result<(Request, Option<Again>), Failure> {
-    if matches!(*request.method(), Method::GET | Method::HEAD) {
-        let (head, body) = request.into_parts();
-        let again = Again { head: head.clone(), body: Bytes::new() };
-        return Ok((Request::from_parts(head, body), Some(again)));
+/// Prepares a request that may wait, and saves a copy if its head shows that it is read-only. A handler that only finds
+/// this out later puts a boxed [`Again`] into its response's extensions.
+async fn saved(request: Request, settings: &Settings) -> Result<(Request, Option<Box<Again>>), Failure> {
+    let is_read = is_read(request.uri().path());
+    let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
+
+    // HTTP/2 buffers an unread body in memory that no limit accounts for. So read the body before the request waits.
+    if is_read || request.version() == Version::HTTP_2 && !request.body().is_end_stream() {
+        let again = Box::new(with_whole_body(request, settings).await?);
+        return Ok((again.request(), (is_read || is_get).then_some(again)));
     }
-    if !is_read(request.uri().path()) {
-        return Ok((request, None));
-    }
-    let again = with_whole_body(request, settings).await?;
-    Ok((again.request(), Some(again)))
+
+    let (head, body) = request.into_parts();
+    let again = is_get.then(|| Box::new(Again { head: head.clone(), body: Bytes::new() }));
+    Ok((Request::from_parts(head, body), again))
 }
 
 async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again, Failure> {
@@ -265,73 +413,31 @@ async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again,
 pub(crate) async fn bounded(Shared(lane): Shared<Arc<Lane>>, request: Request, next: Next) -> Response {
     let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
     let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(&lane.settings)));
-    lane.serve(connection, request, move |request| Box::pin(next.clone().run(request))).await
+    match lane.admit(connection, request.headers()) {
+        Ok(admitted) => admitted.serve(request, move |request| Box::pin(next.clone().run(request))).await,
+        Err(refusal) => *refusal,
+    }
 }
 
-/// Serves a request that may have to wait: for a turn, or for space.
-async fn deliver(
-    lane: &Lane,
-    connection: Arc<ClientOutbox>,
-    request: Request,
-    mut handle: impl FnMut(Request) -> Handling,
-    slot: Option<OwnedSemaphorePermit>,
-) -> Result<Response, Failure> {
-    let settings = &lane.settings;
-    let until = Instant::now() + settings.request_timeout;
-    let (mut request, mut again) = repeatable(request, settings).await?;
-    // HTTP/2 buffers an unread body in memory that no limit accounts for. So read the body before the request waits.
-    if request.version() == Version::HTTP_2 && !request.body().is_end_stream() && !is_read(request.uri().path()) {
-        request = Box::pin(with_whole_body(request, settings)).await?.request();
-    }
-    let mut turn =
-        if may_be_long(&request) { timeout_at(until, connection.turn()).await.map_err(|_| full())? } else { None };
-    if connection.space.available_permits() == 0 {
-        // Wait for budget first: the response would have to wait anyway.
-        drop(timeout_at(until, connection.space.acquire()).await.map_err(|_| full())?);
-    }
-    let (mut space, mut covered) = (None, SHORT_BYTES);
-    loop {
-        let (mut head, mut body) = InTurn { handling: Some(handle(request)), turn: &mut turn }.await.into_parts();
-        let reported = head.extensions.remove::<Again>();
-        again = again.or(reported);
-        let (bytes, trailers) = whole(&mut body).await?;
-        if turn.is_some() {
-            connection.has_read(bytes.len());
-        }
-        if bytes.len() > covered {
-            drop(space.take());
-            space = match lane.space_now(&connection, bytes.len()) {
-                Some(space) => space,
-                None => {
-                    // Do not hold the response while waiting for budget. Drop it and repeat the request.
-                    covered = bytes.len();
-                    drop(bytes);
-                    let Some(again) = &again else {
-                        return Err(dropped(head.status));
-                    };
-                    space = timeout_at(until, lane.space(&connection, covered)).await.map_err(|_| full())?;
-                    request = again.request();
-                    continue;
-                }
-            };
-        }
-        let hold = Hold::new(connection, slot, space);
-        return Ok(Response::from_parts(head, Body::new(Outgoing { bytes, trailers, hold })));
-    }
+/// The body of a response, in memory.
+#[derive(Default)]
+struct WholeBody {
+    bytes: Bytes,
+    trailers: Option<HeaderMap>,
 }
 
 /// Reads a response body to its end, and returns its bytes and trailers. A body that arrives in one frame, as responses
 /// normally do, is not copied.
-async fn whole(body: &mut Body) -> Result<(Bytes, Option<HeaderMap>), Failure> {
-    let (mut bytes, mut trailers) = (Bytes::new(), None);
+async fn whole(body: &mut Body) -> Result<WholeBody, Failure> {
+    let mut whole = WholeBody::default();
     while let Some(frame) = body.frame().await {
         match frame.map_err(|error| Failure::new(Code::Internal, error.to_string()))?.into_data() {
-            Ok(data) if bytes.is_empty() => bytes = data,
-            Ok(data) => bytes = [bytes, data].concat().into(),
-            Err(frame) => trailers = frame.into_trailers().ok(),
+            Ok(data) if whole.bytes.is_empty() => whole.bytes = data,
+            Ok(data) => whole.bytes = [whole.bytes, data].concat().into(),
+            Err(frame) => whole.trailers = frame.into_trailers().ok(),
         }
     }
-    Ok((bytes, trailers))
+    Ok(whole)
 }
 
 /// Whether the response may be large. Responses to key writes are short.
@@ -439,8 +545,7 @@ impl Drop for Piece {
 
 /// The body of an answer.
 struct Outgoing {
-    bytes: Bytes,
-    trailers: Option<HeaderMap>,
+    body: WholeBody,
     hold: Arc<Hold>,
 }
 
@@ -449,21 +554,25 @@ impl HttpBody for Outgoing {
     type Error = Infallible;
 
     fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        let length = self.bytes.len().min(PIECE_BYTES);
+        let length = self.body.bytes.len().min(PIECE_BYTES);
         if length == 0 {
-            return Poll::Ready(self.trailers.take().map(|trailers| Ok(Frame::trailers(trailers))));
+            return Poll::Ready(self.body.trailers.take().map(|trailers| Ok(Frame::trailers(trailers))));
         }
-        let piece = Piece { bytes: self.bytes.split_to(length), hold: Arc::clone(&self.hold) };
+        let piece = Piece { bytes: self.body.bytes.split_to(length), hold: Arc::clone(&self.hold) };
         Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(piece)))))
     }
 
     fn is_end_stream(&self) -> bool {
-        self.bytes.is_empty() && self.trailers.is_none()
+        self.body.bytes.is_empty() && self.body.trailers.is_none()
     }
 
     fn size_hint(&self) -> SizeHint {
         // gRPC responses have no content length.
-        if self.trailers.is_some() { SizeHint::default() } else { SizeHint::with_exact(self.bytes.len() as u64) }
+        if self.body.trailers.is_some() {
+            SizeHint::default()
+        } else {
+            SizeHint::with_exact(self.body.bytes.len() as u64)
+        }
     }
 }
 

@@ -81,40 +81,80 @@ impl Bodies {
 
     /// Counts the body of `request` while it is read. The caller keeps the share until it has the answer.
     pub(crate) fn count(self: &Arc<Self>, request: &mut Request) -> Option<Arc<BodyShare>> {
-        if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SHORT_BYTES as u64)
-            || is_grpc(request.headers()) && has_arrived_short(request.body_mut())
-        {
+        if request.body().size_hint().upper().is_some_and(|bytes| bytes <= SHORT_BYTES as u64) {
             return None;
         }
-        let share = Arc::new(BodyShare {
-            all: Arc::clone(self),
-            until: Instant::now() + self.timeout,
-            read_bytes: 0.into(),
-            held_bytes: 0.into(),
-            has_pass: false.into(),
-            is_refused: false.into(),
-        });
+
+        // gRPC declares no length, but most of its messages arrive with their head.
+        if is_grpc(request.headers())
+            && let Some(bytes) = arrived(request.body_mut(), SHORT_BYTES)
+        {
+            *request.body_mut() = Body::from(bytes);
+            return None;
+        }
+
+        let share = self.share();
         let next =
             async |(mut body, share): (Body, Arc<BodyShare>)| Some((share.next(&mut body).await?, (body, share)));
         let body = std::mem::take(request.body_mut());
         *request.body_mut() = Body::new(StreamBody::new(unfold((body, Arc::clone(&share)), next).fuse()));
         Some(share)
     }
+
+    /// Counts a body that was read whole, unless it is short. Fails if it would have to wait for memory.
+    pub(crate) fn count_arrived(self: &Arc<Self>, bytes: usize) -> Result<Option<Arc<BodyShare>>, NoMemory> {
+        if bytes <= SHORT_BYTES {
+            return Ok(None);
+        }
+        let share = self.share();
+        if share.take(u32::try_from(bytes).unwrap_or(u32::MAX)) { Ok(Some(share)) } else { Err(NoMemory) }
+    }
+
+    fn share(self: &Arc<Self>) -> Arc<BodyShare> {
+        Arc::new(BodyShare {
+            all: Arc::clone(self),
+            until: Instant::now() + self.timeout,
+            read_bytes: 0.into(),
+            held_bytes: 0.into(),
+            has_pass: false.into(),
+            is_refused: false.into(),
+        })
+    }
 }
 
-/// Whether all of a body has arrived, and is short. gRPC declares no length, so this looks at the first frame and puts it back.
-fn has_arrived_short(body: &mut Body) -> bool {
-    // No waker is needed, because the handler polls again.
-    let Poll::Ready(first) = Pin::new(&mut *body).poll_frame(&mut Context::from_waker(Waker::noop())) else {
-        return false;
+/// The other bodies take all memory.
+pub(crate) struct NoMemory;
+
+/// Takes the bytes of a body that has arrived whole in one frame, and is at most `bytes_max` long. Any other body is left
+/// as it was.
+pub(crate) fn arrived(body: &mut Body, bytes_max: usize) -> Option<Bytes> {
+    // No waker is needed, because whoever reads a body that is left polls it again.
+    let mut context = Context::from_waker(Waker::noop());
+    let Poll::Ready(first) = Pin::new(&mut *body).poll_frame(&mut context) else { return None };
+    let Some(first) = first else {
+        *body = Body::empty();
+        return Some(Bytes::new());
     };
-    let data = first.as_ref().and_then(|frame| frame.as_ref().ok()?.data_ref());
-    if let Some(data) = data.filter(|data| data.len() <= SHORT_BYTES && body.is_end_stream()) {
-        *body = Body::from(data.clone());
-        return true;
+
+    let mut next = None;
+    if let Some(data) = first.as_ref().ok().and_then(Frame::data_ref).filter(|data| data.len() <= bytes_max) {
+        // Many clients end their stream with an empty frame.
+        while next.is_none() {
+            if body.is_end_stream() {
+                return Some(data.clone());
+            }
+            match Pin::new(&mut *body).poll_frame(&mut context) {
+                Poll::Ready(None) => return Some(data.clone()),
+                Poll::Ready(Some(Ok(frame))) if frame.data_ref().is_some_and(Bytes::is_empty) => {}
+                Poll::Ready(frame) => next = frame,
+                Poll::Pending => break,
+            }
+        }
     }
-    *body = Body::new(StreamBody::new(iter(first).chain(BodyStream::new(std::mem::take(body)))));
-    false
+
+    let rest = BodyStream::new(std::mem::take(body));
+    *body = Body::new(StreamBody::new(iter([first].into_iter().chain(next)).chain(rest)));
+    None
 }
 
 impl BodyShare {
@@ -189,6 +229,7 @@ impl Drop for BodyShare {
 mod tests {
     use std::convert::Infallible;
 
+    use proptest::prelude::*;
     use tokio::task::{JoinSet, yield_now};
 
     use super::*;
@@ -231,17 +272,29 @@ mod tests {
         });
     }
 
+    proptest! {
+        #[test]
+        fn a_body_is_either_taken_whole_or_left_whole(lengths in prop::collection::vec(0..4_usize, 0..4)) {
+            let frames: Vec<Vec<u8>> = (0..).zip(&lengths).map(|(number, length)| vec![number; *length]).collect();
+            let bytes = frames.concat();
+            let is_one_frame = bytes.len() <= 2 && lengths.iter().skip(1).all(|length| *length == 0);
+
+            let mut body = Body::from_stream(iter(frames).map(Ok::<_, Infallible>));
+            let taken = arrived(&mut body, 2);
+            prop_assert_eq!(taken.is_some(), is_one_frame);
+            let read = taken.unwrap_or_else(|| futures_lite::future::block_on(body.collect()).unwrap().to_bytes());
+            prop_assert_eq!(read, bytes);
+        }
+    }
+
     #[test]
-    fn a_look_at_the_first_frame_loses_no_byte() {
-        run(async {
-            let in_pieces = Body::from_stream(iter([1, 2]).map(|bytes| Ok::<_, Infallible>(vec![7; bytes])));
-            for (mut body, bytes, is_short) in
-                [(vec![7; 3].into(), 3, true), (vec![7; 5_000].into(), 5_000, false), (in_pieces, 3, false)]
-            {
-                assert_eq!(has_arrived_short(&mut body), is_short);
-                assert_eq!(body.collect().await.unwrap().to_bytes(), vec![7; bytes]);
-            }
-        });
+    fn a_body_that_has_arrived_counts_like_any_other() {
+        let bodies = bodies(1, Duration::ZERO);
+        let first = bodies.count_arrived(PIECE_BYTES);
+        assert!(first.is_ok() && bodies.count_arrived(PIECE_BYTES).is_err());
+        assert!(bodies.count_arrived(SHORT_BYTES).is_ok());
+        drop(first);
+        assert!(bodies.count_arrived(PIECE_BYTES).is_ok());
     }
 
     #[test]

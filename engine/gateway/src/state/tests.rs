@@ -118,7 +118,8 @@ fn a_write_without_space_is_refused_with_the_nodes_message() {
             let fake = Fake::start().await;
             fake.script().refusal = Some(message.clone());
             let put = vec![Operation::Put { key: b"k".to_vec(), value: Vec::new() }];
-            let refused = fake.state(|_| {}).request(put, Consistency::Linearizable, 0, None).await.unwrap_err();
+            let state = fake.state(|_| {});
+            let refused = state.request(put, Consistency::Linearizable, 0, None).unwrap().answer().await.unwrap_err();
             let failure = Failure::from(refused);
             assert_eq!((failure.code, &failure.message), (Code::Unavailable, &message));
             assert_eq!(failure.clone().into_response().status(), http);

@@ -38,8 +38,8 @@ use self::exporter::Exporter;
 pub(crate) use self::request::TracedRequest;
 use self::steps::{Flush, Step, WriteSteps, steps_of};
 pub(crate) use self::timelines::Timelines;
-pub(crate) use self::writes::SampledWrites;
 use self::writes::{AnsweredWrite, WriteQueue};
+pub(crate) use self::writes::{SampledWrites, SentWrite};
 use crate::settings::{ReplicaChange, Sources, Telemetry};
 
 /// Polling interval for replica state changes.

@@ -1,17 +1,33 @@
 //! The reads of a replica, and the proof that its state is recent enough for them (thesis 6.4, ReadIndex).
 //!
-//! This file exchanges that proof with the core and the peers. `queue.rs` holds the waiting reads, and `serve.rs` replies
-//! to the clients. None of them touches the storage. A *read round* is an exchange of heartbeats by which a quorum
-//! confirms that the leader still leads.
+//! # The problem
+//!
+//! A read is answered from memory, without an entry in the log. But a leader may have been replaced without knowing it,
+//! and a follower may lag. Either would return a value that a client has already overwritten.
+//!
+//! So a read first needs an index that covers all that was committed when it arrived, its *read index*. It is answered
+//! when that index is applied. A leader takes its commit index, and proves that it still leads by a *read round*: an
+//! exchange of heartbeats with a quorum. A follower asks its leader, with a *ReadIndex request*.
+//!
+//! This file exchanges those proofs with the core and the peers. `queue.rs` holds the waiting reads, and `serve.rs` replies
+//! to the clients. None of them touches the storage.
+//!
+//! # An example
+//!
+//! A follower has applied entry 38, and its leader has committed entry 40.
 //!
 //! ```text
-//!   follower                                                   leader
-//!   reads gather; the turn sends ReadIndex{incarnation, n} ──> joins a read round
-//!   further reads gather for request n + 1                     a quorum confirms the round
-//!   applies up to index, then replies                      <── ReadIndexResponse{n, index}
+//!   follower                                                 leader
+//!   reads A and B arrive; the turn sends request 7  ───────> it joins read round 12
+//!   read C arrives, and waits for request 8                  a quorum confirms round 12
+//!   applies 39 and 40, and answers A and B          <─────── the index of request 7 is 40
+//!   the turn sends request 8                        ───────> ...
 //! ```
 //!
-//! Invariants:
+//! Read C cannot use the index 40. The leader may have named it before C arrived, and have committed entry 41 since.
+//!
+//! # Invariants
+//!
 //! - A follower has at most one ReadIndex request in flight.
 //! - A response counts only for the request and the incarnation that it names. So its index was taken after all reads of
 //!   that request had arrived.
@@ -32,7 +48,7 @@ pub(super) const TIMEOUT_US: u64 = 1_000;
 /// Identifies a ReadIndex request among all that a node ever sends for a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReadIndexId {
-    /// Identifies the run of the sender's process.
+    /// Identifies the run of the sender's process. The numbers begin anew with each run, and a response may outlive one.
     pub(crate) incarnation: u64,
     pub(crate) number: u64,
 }
@@ -46,6 +62,7 @@ pub(super) struct NoReadIndex;
 struct SentRequest {
     to: NodeId,
     at_us: u64,
+    /// The request is abandoned after this many ticks, because a message may be lost.
     ticks_left: u32,
 }
 
@@ -68,27 +85,74 @@ pub(crate) enum CommitQuery {
     Answered(Index),
 }
 
+/// How recent a follower knows its state to be. A stale read with a bound on its age needs no request while that suffices.
+///
+/// Only the response to a request proves a time. A commit index in a heartbeat does not: a deposed leader may have sent it.
+#[derive(Debug, Default)]
+struct Freshness {
+    /// Everything that was committed before this time is applied. 0 means unknown.
+    at_us: u64,
+    /// An index, and the value that `at_us` takes when that index is applied.
+    next: Option<(Index, u64)>,
+}
+
+impl Freshness {
+    /// Notes the read index of a request that was sent at `sent_us`. The leader has taken it at that time or later.
+    fn note_response(&mut self, index: Index, sent_us: u64) {
+        // Keep an earlier index, because it is reached sooner. A follower that lags might never reach the newest.
+        if sent_us > 0 && self.next.is_none() {
+            self.next = Some((index, sent_us));
+        }
+    }
+
+    fn note_applied(&mut self, applied: Index) {
+        if let Some((_, at_us)) = self.next.take_if(|(index, _)| *index <= applied) {
+            self.at_us = self.at_us.max(at_us);
+        }
+    }
+}
+
+/// Counts the ticks for which follower reads have had their index while nothing was applied.
+#[derive(Debug, Default)]
+struct ApplyStall {
+    applied_at_tick: Index,
+    ticks: u32,
+}
+
+impl ApplyStall {
+    /// Counts one tick. Returns `true`, and begins anew, if the stall has lasted more than `ticks_max`.
+    fn tick(&mut self, do_reads_wait: bool, applied: Index, ticks_max: u32) -> bool {
+        // A follower that applies anything is catching up, however far behind it is.
+        let has_progressed = applied != self.applied_at_tick;
+        self.applied_at_tick = applied;
+        self.ticks = if do_reads_wait && !has_progressed { self.ticks + 1 } else { 0 };
+
+        let has_timed_out = self.ticks > ticks_max;
+        if has_timed_out {
+            self.ticks = 0;
+        }
+        has_timed_out
+    }
+}
+
 /// The waiting reads of one replica.
 #[derive(Debug)]
 pub(crate) struct Reads {
     group: GroupId,
     queue: ReadQueue,
-    /// On a leader: the newest read round that a quorum has confirmed, and its index.
+
+    // As a leader.
+    /// The newest read round that a quorum has confirmed, and its index.
     confirmed: Option<(ReadContext, Index)>,
     follower_requests: Vec<FollowerRequest>,
-    /// On a follower: the last request that was sent.
+
+    // As a follower.
     last_sent: ReadIndexId,
     in_flight: Option<SentRequest>,
-    /// On a follower: the number of the last request that got an index, and that index.
+    /// The number of the last request that got an index, and that index.
     answered: Option<(u64, Index)>,
-    /// On a follower: everything that was committed before this time is applied. 0 means unknown.
-    fresh_at_us: u64,
-    /// An index, and the value that `fresh_at_us` takes when that index is applied.
-    next_fresh: Option<(Index, u64)>,
-    /// The last applied index at the previous tick.
-    applied_at_tick: Index,
-    /// The ticks for which confirmed follower reads have waited while nothing was applied.
-    stalled_ticks: u32,
+    freshness: Freshness,
+    stall: ApplyStall,
 }
 
 impl Reads {
@@ -101,10 +165,8 @@ impl Reads {
             last_sent: ReadIndexId { incarnation, number: 0 },
             in_flight: None,
             answered: None,
-            fresh_at_us: 0,
-            next_fresh: None,
-            applied_at_tick: 0,
-            stalled_ticks: 0,
+            freshness: Freshness::default(),
+            stall: ApplyStall::default(),
         }
     }
 
@@ -145,12 +207,17 @@ impl Reads {
 
     /// Whether a read waits for a log time after `log_ms` that the clock has reached.
     pub(super) fn need_log_time(&self, log_ms: u64, clock_ms: u64) -> bool {
-        let mut waits = self.queue.waits(Lane::Expiry).chain(self.queue.waits(Lane::Removal));
-        waits.any(|wait| matches!(wait, ReadWait::Expiry { until_ms, .. } if log_ms < until_ms && until_ms <= clock_ms))
+        let is_reached = |wait| match wait {
+            ReadWait::Expiry { until_ms, .. } => log_ms < until_ms && until_ms <= clock_ms,
+            _ => false,
+        };
+        self.queue.waits(Lane::Expiry).any(is_reached) || self.queue.waits(Lane::Removal).any(is_reached)
     }
 
+    /// Whether follower reads have gathered for a request that may be sent now.
     fn need_read_index(&self) -> bool {
-        self.in_flight.is_none() && self.queue.waits(Lane::Follower).next_back() == Some(self.next_request())
+        let newest = self.queue.waits(Lane::Follower).next_back();
+        self.in_flight.is_none() && newest == Some(self.next_request())
     }
 
     /// The event that a follower read waits for if it arrives now.
@@ -161,11 +228,14 @@ impl Reads {
     /// A quorum has confirmed `round`. The reads that it covers may be served once `index` is applied.
     pub(super) fn confirm(&mut self, round: ReadContext, index: Index, term: Term, peers: &mut Peers) {
         self.confirmed = Some((round, index));
+
         for wait in self.queue.waits_mut(Lane::Leader) {
             if matches!(*wait, ReadWait::Quorum(earlier) if covers(round, earlier)) {
                 *wait = ReadWait::Apply(index);
             }
         }
+
+        // A follower gets its index at once. It waits for that index itself, so this leader need not have applied it.
         while let Some(at) = self.follower_requests.iter().position(|request| covers(round, request.round)) {
             let request = self.follower_requests.swap_remove(at);
             self.respond(request.from, request.id, Some(index), term, peers);
@@ -185,17 +255,11 @@ impl Reads {
         peers: &mut Peers,
         now_us: u64,
     ) -> CommitQuery {
-        match (query, self.confirmed, self.answered) {
-            (CommitQuery::Answered(_), ..) => return query,
-            (CommitQuery::Round(round), Some((newest, index)), _) if covers(newest, round) => {
-                return CommitQuery::Answered(index);
-            }
-            (CommitQuery::Request(number), _, Some((newest, index))) if newest >= number => {
-                return CommitQuery::Answered(index);
-            }
-            _ => {}
+        if let Some(index) = self.answer_to(query) {
+            return CommitQuery::Answered(index);
         }
 
+        // A round is confirmed only within its term, so one of an earlier term is begun again.
         if core.role() == Role::Leader {
             return match query {
                 CommitQuery::Round(round) if round.term == core.term() => query,
@@ -209,17 +273,38 @@ impl Reads {
         CommitQuery::Request(number)
     }
 
+    /// The index that answers a query, if it has come. A later round or request serves as well as the query's own.
+    fn answer_to(&self, query: CommitQuery) -> Option<Index> {
+        match query {
+            CommitQuery::Unasked => None,
+            CommitQuery::Round(round) => {
+                let (newest, index) = self.confirmed?;
+                covers(newest, round).then_some(index)
+            }
+            CommitQuery::Request(number) => {
+                let (newest, index) = self.answered?;
+                (newest >= number).then_some(index)
+            }
+            CommitQuery::Answered(index) => Some(index),
+        }
+    }
+
     /// Takes a follower's ReadIndex request.
     pub(super) fn on_request(&mut self, from: NodeId, id: ReadIndexId, core: &mut RaftCore, peers: &mut Peers) {
+        // A follower has one request in flight, so it has abandoned any earlier one.
         self.follower_requests.retain(|request| request.from != from);
-        core.send_to_all(); // the follower will wait for the entries that are committed now
-        match core.read_index_for(from) {
-            Ok(round) => {
-                core.hold_read_round(true);
-                self.follower_requests.push(FollowerRequest { from, id, round });
-            }
-            Err(_) => self.respond(from, id, None, core.term(), peers),
-        }
+
+        // It will wait for the entries that are committed now, and a commit round may have left it out.
+        core.send_to_all();
+
+        // This replica does not lead, or has not committed an entry of its term.
+        let Ok(round) = core.read_index_for(from) else {
+            return self.respond(from, id, None, core.term(), peers);
+        };
+
+        // The round stays open until a turn starts the rounds of all groups together.
+        core.hold_read_round(true);
+        self.follower_requests.push(FollowerRequest { from, id, round });
     }
 
     /// Refuses the ReadIndex requests of all followers.
@@ -230,7 +315,8 @@ impl Reads {
     }
 
     fn respond(&self, to: NodeId, id: ReadIndexId, index: Option<Index>, term: Term, peers: &mut Peers) {
-        let (confirmed, index) = (index.is_some(), index.unwrap_or(0));
+        let confirmed = index.is_some();
+        let index = index.unwrap_or(0);
         let body = PeerBody::ReadIndexResponse { incarnation: id.incarnation, question: id.number, index, confirmed };
         peers.send_wire(to, &PeerMessage { group: self.group.0, term, body });
     }
@@ -245,9 +331,13 @@ impl Reads {
         if self.in_flight.is_some() {
             return Ok(());
         }
+
+        // Without a link the reads would only wait for the timeout. If they fail now, their clients can ask another node.
         let to = core.leader().filter(|leader| peers.is_connected(*leader)).ok_or(NoReadIndex)?;
+
         self.last_sent.number += 1;
         self.in_flight = Some(SentRequest { to, at_us: now_us, ticks_left: core.config().election_ticks_max });
+
         let body = PeerBody::ReadIndex { incarnation: self.last_sent.incarnation, question: self.last_sent.number };
         peers.send_wire(to, &PeerMessage { group: self.group.0, term: core.term(), body });
         Ok(())
@@ -266,35 +356,34 @@ impl Reads {
         index: Option<Index>,
         applied: Index,
     ) -> Result<bool, NoReadIndex> {
+        // The index of any other request may be older than the reads that wait now.
         let Some(sent) = self.in_flight.take_if(|sent| sent.to == from && id == self.last_sent) else {
             return Ok(false);
         };
         let index = index.ok_or(NoReadIndex)?;
         self.answered = Some((id.number, index));
-        for wait in self.queue.waits_mut(Lane::Follower).filter(|wait| **wait == ReadWait::ReadIndex(id.number)) {
-            *wait = ReadWait::Apply(index);
+
+        // The reads that have arrived since the request was sent go on waiting for the next one.
+        for wait in self.queue.waits_mut(Lane::Follower) {
+            if *wait == ReadWait::ReadIndex(id.number) {
+                *wait = ReadWait::Apply(index);
+            }
         }
-        if sent.at_us > 0 {
-            self.next_fresh.get_or_insert((index, sent.at_us)); // keep an earlier index: it is reached sooner
-        }
-        self.update_freshness(applied);
+
+        self.freshness.note_response(index, sent.at_us);
+        self.freshness.note_applied(applied);
         Ok(true)
     }
 
-    fn update_freshness(&mut self, applied: Index) {
-        if let Some((_, at_us)) = self.next_fresh.take_if(|(index, _)| *index <= applied) {
-            self.fresh_at_us = self.fresh_at_us.max(at_us);
-        }
-    }
-
-    /// The latest known time such that everything committed before it is applied here. The arrival of a commit index
-    /// does not prove such a time, because a deposed leader may have sent that index.
+    /// The latest known time such that everything committed before it is applied here.
     fn fresh_at_us(&mut self, core: &RaftCore, applied: Index) -> Option<u64> {
+        // While a replica leads, no other one commits anything.
         if core.role() == Role::Leader {
             return core.led_until_us().filter(|_| applied >= core.commit_index());
         }
-        self.update_freshness(applied);
-        (self.fresh_at_us > 0).then_some(self.fresh_at_us)
+
+        self.freshness.note_applied(applied);
+        Some(self.freshness.at_us).filter(|at_us| *at_us > 0)
     }
 
     /// Counts one tick for the reads that wait for keys to expire.
@@ -366,8 +455,8 @@ mod tests {
         }
         assert_eq!(reads.on_response(leader, id(7, 1), Some(10), 9), Ok(true));
         assert!(reads.queue.waits(Lane::Follower).eq([ReadWait::Apply(10), ReadWait::ReadIndex(2)]));
-        assert_eq!(reads.fresh_at_us, 0, "entry 10 is not applied");
-        reads.update_freshness(10);
-        assert_eq!(reads.fresh_at_us, 50, "the state is as fresh as the request, not as the response");
+        assert_eq!(reads.freshness.at_us, 0, "entry 10 is not applied");
+        reads.freshness.note_applied(10);
+        assert_eq!(reads.freshness.at_us, 50, "the state is as fresh as the request, not as the response");
     }
 }

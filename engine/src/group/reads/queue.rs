@@ -1,13 +1,27 @@
 //! The queue in which all reads of a replica wait.
 //!
-//! Reads that arrive one after another and wait for the same event share a batch. So one exchange of heartbeats serves all
-//! reads of a turn. The queue has one lane for each cause of waiting, so that a slow cause does not delay the others.
+//! # The problem
+//!
+//! A replica may have thousands of waiting reads, and each event must find those that it frees without looking at all. So
+//! reads that arrive one after another and wait for the same event share a *batch*, and only batches are looked at.
+//!
+//! The batches of one queue would wait for each other: a range that needs seconds of sorting would hold up every get. So
+//! there is one *lane* for each cause of waiting. A read passes through these waits, and skips those that it does not need:
 //!
 //! ```text
 //!   Leader:    Quorum ────confirm──> Apply ──┐
-//!   Follower:  ReadIndex ──confirm──> Apply ──┴─> Expiry, if a key is due ──> KeyOrder, for a first range ──> reply
+//!   Follower:  ReadIndex ──confirm──> Apply ──┴─> Expiry or Removal, if a key is due ──> KeyOrder, for a range ──> reply
 //! ```
-//! Invariant: the batches of a lane are served in order of arrival.
+//!
+//! # An example
+//!
+//! 200 gets reach a leader in one turn, and form one batch that waits for `Quorum(round 12)`. The next 50 come while that
+//! round is in flight, and form a second batch. When round 12 is confirmed, one assignment makes the first batch wait for
+//! `Apply(40)`.
+//!
+//! # Invariant
+//!
+//! The batches of a lane are served in order of arrival.
 
 use std::collections::VecDeque;
 
@@ -15,7 +29,7 @@ use ringraft_raft::{Index, ReadContext};
 
 use crate::ports::clients::Requester;
 
-/// The most empty batches that are kept for reuse.
+/// The most empty batches that are kept for reuse, so that a steady stream of reads allocates nothing.
 const SPARE_BATCHES_MAX: usize = 8;
 
 /// A sequence of batches that become ready in order.
@@ -48,28 +62,35 @@ pub(super) enum ReadWait {
     KeyOrder,
 }
 
+/// One read of a batch, apart from its bytes.
+#[derive(Clone, Copy, Debug)]
+struct QueuedRead {
+    requester: Requester,
+    length: u32,
+    arrived_us: u64,
+}
+
 /// Reads that wait for the same event.
 #[derive(Debug)]
 pub(super) struct ReadBatch {
     pub(super) wait: ReadWait,
     /// The requests, back to back.
     bytes: Vec<u8>,
-    /// The requester, the length and the time of arrival of each request.
-    reads: Vec<(Requester, u32, u64)>,
+    reads: Vec<QueuedRead>,
 }
 
 impl ReadBatch {
     pub(super) fn arrived_us(&self, number: usize) -> u64 {
-        self.reads[number].2
+        self.reads[number].arrived_us
     }
 
     /// The requesters with their requests, in order of arrival.
     pub(super) fn requests(&self) -> impl ExactSizeIterator<Item = (Requester, &[u8])> {
         let mut rest = self.bytes.as_slice();
-        self.reads.iter().map(move |&(requester, length, _)| {
-            let request;
-            (request, rest) = rest.split_at(length as usize);
-            (requester, request)
+        self.reads.iter().map(move |read| {
+            let (request, later) = rest.split_at(read.length as usize);
+            rest = later;
+            (read.requester, request)
         })
     }
 }
@@ -95,16 +116,21 @@ impl ReadQueue {
 
     /// Adds a copy of a request at the end of `lane`.
     pub(super) fn push(&mut self, lane: Lane, wait: ReadWait, request: &[u8], requester: Requester, arrived_us: u64) {
+        // Only the newest batch may be joined, or this read would overtake the ones behind it.
         let lane = &mut self.lanes[lane as usize];
         if lane.back().is_none_or(|batch| batch.wait != wait) {
-            let (bytes, reads) = self.spare.pop().map(|spare| (spare.bytes, spare.reads)).unwrap_or_default();
-            lane.push_back(ReadBatch { wait, bytes, reads });
+            let batch = match self.spare.pop() {
+                Some(spare) => ReadBatch { wait, ..spare },
+                None => ReadBatch { wait, bytes: Vec::new(), reads: Vec::new() },
+            };
+            lane.push_back(batch);
         }
-        if let Some(batch) = lane.back_mut() {
-            batch.bytes.extend_from_slice(request);
-            batch.reads.push((requester, request.len() as u32, arrived_us));
-            self.len += 1;
-        }
+
+        // A read is short, so a copy is cheaper than keeping its whole receive buffer.
+        let batch = lane.back_mut().expect("the lane has a batch now");
+        batch.bytes.extend_from_slice(request);
+        batch.reads.push(QueuedRead { requester, length: request.len() as u32, arrived_us });
+        self.len += 1;
     }
 
     /// The events that the batches of `lane` wait for, oldest first.

@@ -1,9 +1,31 @@
 //! Takes the reads of clients, and replies to them when their wait is over.
 //!
-//! A *round* is an exchange of heartbeats by which a quorum confirms the leader. An *early* read has its reply built on
-//! arrival, and sent once a round is confirmed. A key is *due* when its expiry time has passed.
+//! # The problem
 //!
-//! Invariants:
+//! A read needs a proof that the state is recent enough (`mod.rs`). Which proof depends on its consistency, and
+//! [`ReadServer::take`] chooses it. But a read that has its proof may have to wait further, in this order:
+//!
+//! | it waits | while | in |
+//! |---|---|---|
+//! | as a *held* read | its connection has many unsent bytes, or this turn has made many replies | `ports/clients.rs` |
+//! | for expiry | it would show a *due* key: one whose time has passed by the clock, but not yet by the log | `Lane::Expiry` |
+//! | for removal | it would count or skip many due keys | `Lane::Removal` |
+//! | for the order | it is a range, and the keys are not sorted yet | `Lane::KeyOrder` |
+//!
+//! A due key cannot simply be left out. Only the log makes a key expire, so a later read at a replica with a slower clock
+//! could show the key again.
+//!
+//! An *early* read, which only a Redis pipeline makes, takes these steps the other way round. Its reply is built on arrival,
+//! and sent once a *round* of heartbeats has confirmed the leader.
+//!
+//! # An example
+//!
+//! A key expires at 5,000 ms. A get reaches the leader at 5,002 ms, while the time of the log is still 4,990 ms. A round
+//! confirms the leader, but the key is due, so the get moves to `Lane::Expiry`. The leader writes an entry with the time.
+//! When that is applied, the get is answered without a value.
+//!
+//! # Invariants
+//!
 //! - A read is answered once, from a state at least as new as the one that it waited for. An early read is answered
 //!   from the state at its arrival, if a later round confirms the leader.
 //! - Unless the read is stale, a replica never shows a key that was due by its clock when the read arrived.
@@ -52,9 +74,14 @@ impl ReadServer<'_> {
                 self.replies.counters.lease_reads += 1;
                 self.answer(request, requester);
             }
+            // Without a lease, a round gives the same guarantee.
             (Consistency::Linearizable | Consistency::Lease, _) => self.await_quorum(request, requester),
+
+            // Any age will do, but a replica that has restarted must not show less than it did before.
             (Consistency::Stale, None) if self.state.answers_stale_reads() => self.answer(request, requester),
             (Consistency::Stale, None) => self.refuse_not_caught_up(requester),
+
+            // A state that may be too old for the bound is brought up to date, as for a follower read.
             (Consistency::Stale, Some(bound_ms)) if self.is_fresh(bound_ms) => self.answer(request, requester),
             (Consistency::Follower | Consistency::Stale, _) => self.await_read_index(request, requester),
         }
@@ -78,6 +105,7 @@ impl ReadServer<'_> {
     fn is_fresh(&mut self, bound_ms: u64) -> bool {
         let now_us = self.replies.now.clock_us;
         self.core.observe_time(now_us);
+
         let oldest_us = now_us.saturating_sub(bound_ms.saturating_mul(1_000));
         let fresh_at_us = self.reads.fresh_at_us(self.core, self.state.last_applied());
         fresh_at_us.is_some_and(|at_us| at_us >= oldest_us) && self.state.is_serving()
@@ -86,22 +114,28 @@ impl ReadServer<'_> {
     fn await_quorum(&mut self, request: &[u8], requester: Requester) {
         match self.core.read_index() {
             Ok(round) => {
-                self.core.hold_read_round(true); // until a turn starts the rounds of all groups together
+                // The round stays open until a turn starts the rounds of all groups together.
+                self.core.hold_read_round(true);
                 self.reads.queue.push(Lane::Leader, ReadWait::Quorum(round), request, requester, self.arrived_us);
             }
+            // A new leader does not know what is committed before it has committed an entry of its own.
             Err(ReadError::NotReady) => self.refuse_not_caught_up(requester),
             Err(_) => self.replies.not_leader(requester, self.state.position(), self.core.leader()),
         }
     }
 
     fn await_read_index(&mut self, request: &[u8], requester: Requester) {
+        // A leader has nobody to ask but its quorum.
         if self.core.role() == Role::Leader {
-            self.await_quorum(request, requester);
-        } else if self.core.leader().is_some() {
-            self.reads.queue.push(Lane::Follower, self.reads.next_request(), request, requester, self.arrived_us);
-        } else {
-            self.refuse_without_leader(requester);
+            return self.await_quorum(request, requester);
         }
+        if self.core.leader().is_none() {
+            return self.refuse_without_leader(requester);
+        }
+
+        // The request in flight is older than this read, so the read waits for the next one.
+        let wait = self.reads.next_request();
+        self.reads.queue.push(Lane::Follower, wait, request, requester, self.arrived_us);
     }
 
     /// Answers the leader's reads that are confirmed and whose index is applied.
@@ -131,22 +165,40 @@ impl ReadServer<'_> {
         loop {
             let oldest = self.reads.queue.waits(lane).next();
             let Some(ReadWait::Expiry { until_ms, ticks_left }) = oldest else { return };
-            let machine = self.state.machine();
-            let (log_ms, next_due_ms) = (machine.now_ms(), machine.next_due_ms().unwrap_or(u64::MAX));
-            // The log time may stop between the deadline of the last due key and the time of the read.
-            let none_is_due = next_due_ms > until_ms;
-            let is_ready = none_is_due || (until_ms <= log_ms && !(lane == Lane::Removal && next_due_ms <= log_ms));
-            let Some(batch) = self.reads.queue.pop_oldest(lane, |_| is_ready || ticks_left == 0) else {
-                return;
-            };
+
+            // The later batches wait too, because a lane keeps its order.
+            let obstacle = self.obstacle_of_expiry(lane, until_ms);
+            let is_over = obstacle.is_none() || ticks_left == 0;
+            let Some(batch) = self.reads.queue.pop_oldest(lane, |_| is_over) else { return };
+
+            // These reads do not look for due keys again. Keys that expire without a pause would keep them for ever.
             self.finish(batch, |this, request, requester| {
-                if !is_ready {
-                    this.refuse(requester, if until_ms <= log_ms { NOT_REMOVED_YET } else { NOT_EXPIRED_YET });
-                } else if this.passes_back_pressure(request, requester) {
+                if let Some(message) = obstacle {
+                    this.refuse(requester, message);
+                } else if this.admit_reply(request, requester) {
                     this.reply(request, requester, Some(this.time()));
                 }
             });
         }
+    }
+
+    /// Why the reads in `lane` that wait for the log time `until_ms` cannot be answered yet, as the text of an error.
+    fn obstacle_of_expiry(&self, lane: Lane, until_ms: u64) -> Option<&'static str> {
+        let machine = self.state.machine();
+        let log_ms = machine.now_ms();
+        let next_due_ms = machine.next_due_ms().unwrap_or(u64::MAX);
+
+        // This comes first, because the log time may stop between the last due key and the time of the reads.
+        if next_due_ms > until_ms {
+            return None;
+        }
+        if log_ms < until_ms {
+            return Some(NOT_EXPIRED_YET);
+        }
+
+        // An entry removes only a bounded number of the keys that it makes expire.
+        let awaits_removal = lane == Lane::Removal && next_due_ms <= log_ms;
+        awaits_removal.then_some(NOT_REMOVED_YET)
     }
 
     /// Answers the range reads that waited for the keys to be sorted. They all share one batch.
@@ -158,27 +210,41 @@ impl ReadServer<'_> {
 
     /// Answers a read for which the state is recent enough.
     fn answer(&mut self, request: &[u8], requester: Requester) {
+        // The reply to an early read has only waited for the round.
         if request == REPLIED {
             self.replies.count(requester, &OutcomeRef::Done(&[]), Some(self.time()));
             self.replies.clients.confirm_read(requester);
-        } else if self.passes_back_pressure(request, requester) {
+            return;
+        }
+
+        if self.admit_reply(request, requester) {
             self.resume(request, requester, self.arrived_us);
         }
     }
 
-    /// Whether a reply may be written now. It may not if the connection has many unsent bytes, or if this turn has produced
-    /// many replies. The connection then holds the read, and the shard passes it to [`Self::resume`] later.
-    fn passes_back_pressure(&mut self, request: &[u8], requester: Requester) -> bool {
-        let (clients, connection) = (&mut *self.replies.clients, requester.connection);
+    /// Applies back-pressure. Returns `true` if the reply to this read may be written now.
+    ///
+    /// Otherwise the read is taken care of: the connection holds it, and the shard passes it to [`Self::resume`] later.
+    fn admit_reply(&mut self, request: &[u8], requester: Requester) -> bool {
+        let clients = &mut *self.replies.clients;
+        let connection = requester.connection;
+
+        // Nobody would get the reply.
         if !clients.is_open(connection) {
             return false;
         }
+
+        // The read of a Redis client must not overtake one that is held.
         let is_full = clients.is_backlogged(connection) || clients.holds_earlier(connection);
         if !is_full && !clients.is_slice_used_up() {
             return true;
         }
+
+        // The counter is for clients that read slowly, and not for turns that are long.
         self.replies.counters.replies_put_off += u64::from(is_full);
-        if !clients.hold(self.reads.group, self.state.last_applied(), requester, request, self.arrived_us) {
+
+        let is_held = clients.hold(self.reads.group, self.state.last_applied(), requester, request, self.arrived_us);
+        if !is_held {
             let outcome = OutcomeRef::Overloaded { retry_after_us: RETRY_AFTER_US };
             self.replies.reject(requester, self.state.position(), Rejection::Overloaded, outcome);
         }
@@ -188,6 +254,8 @@ impl ReadServer<'_> {
     /// Answers a read whose connection has space. If the read would show a due key, it first waits for the key to expire.
     pub(crate) fn resume(&mut self, request: &[u8], requester: Requester, arrived_us: u64) {
         self.arrived_us = arrived_us;
+
+        // If no key of the group has a time to live, this costs neither a look at the request nor at the clock.
         let machine = self.state.machine();
         if machine.next_due_ms().is_some()
             && let Ok(view) = wire::view_request(request)
@@ -196,12 +264,16 @@ impl ReadServer<'_> {
         {
             let lane = if machine.needs_removal(view, until_ms) { Lane::Removal } else { Lane::Expiry };
             let wait = ReadWait::Expiry { until_ms, ticks_left: self.core.config().election_ticks_max };
-            return self.reads.queue.push(lane, wait, request, requester, self.arrived_us);
+            return self.reads.queue.push(lane, wait, request, requester, arrived_us);
         }
+
+        // An earlier read of this Redis pipeline may wait in that lane, and must take effect first. This read waits for
+        // no time of its own, and only keeps its position.
         if self.reads.queue.has(Lane::Expiry) && self.replies.clients.is_behind(requester) {
-            let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 }; // it only keeps its position in the pipeline
-            return self.reads.queue.push(Lane::Expiry, wait, request, requester, self.arrived_us);
+            let wait = ReadWait::Expiry { until_ms: 0, ticks_left: 0 };
+            return self.reads.queue.push(Lane::Expiry, wait, request, requester, arrived_us);
         }
+
         self.reply(request, requester, Some(self.time()));
     }
 
@@ -212,17 +284,23 @@ impl ReadServer<'_> {
     /// Replies from the current state. Only a range may still have to wait, until the keys are sorted.
     /// An early read has no `time` yet, and is counted when it is confirmed.
     fn reply(&mut self, request: &[u8], requester: Requester, time: Option<RequestTime>) {
-        if self.state.machine().is_hollow() {
+        // A hollow state has its keys only on the disk, so it would show all of them as absent.
+        let machine = self.state.machine();
+        if machine.is_hollow() {
             return self.refuse_not_caught_up(requester);
         }
-        let (machine, replies) = (self.state.machine(), &mut self.replies);
-        let (position, term) = (self.state.position(), self.core.term());
+
+        let replies = &mut self.replies;
+        let position = self.state.position();
+        let term = self.core.term();
         let unsent_before = replies.clients.unsent_redis_bytes(requester.connection);
+
         match wire::view_request(request) {
             // The user may have lost permissions while the read waited.
             Ok(view) if let Err(denied) = replies.clients.check(requester.connection, view.operations()) => {
                 replies.deny(requester, position, denied);
             }
+            // Sorting takes many turns. `serve_ranges` answers the read when it is done.
             Ok(view) if machine.wants_order(view) => {
                 self.state.machine.sort_for(view);
                 self.reads.queue.push(Lane::KeyOrder, ReadWait::KeyOrder, request, requester, self.arrived_us);
@@ -242,19 +320,22 @@ impl ReadServer<'_> {
                 replies.reject(requester, position, Rejection::Malformed, outcome);
             }
         }
+
+        // The reply counts against this turn's budget, and against its user's rate limit.
         replies.clients.note_answer(requester.connection, unsent_before, replies.now.clock_us);
     }
 
     /// Counts one tick for the follower reads, and fails those that time out. This must go on while the disk is stalled.
     pub(crate) fn tick_follower_reads(&mut self) {
-        let (reads, applied) = (&mut *self.reads, self.state.last_applied());
-        let await_apply = matches!(reads.queue.waits(Lane::Follower).next(), Some(ReadWait::Apply(_)));
-        let applied_before = std::mem::replace(&mut reads.applied_at_tick, applied);
-        reads.stalled_ticks = if await_apply && applied_before == applied { reads.stalled_ticks + 1 } else { 0 };
-        if reads.stalled_ticks > self.core.config().election_ticks_max {
-            reads.stalled_ticks = 0;
+        // Reads that have their index, at a replica that does not get there.
+        let oldest = self.reads.queue.waits(Lane::Follower).next();
+        let do_reads_wait = matches!(oldest, Some(ReadWait::Apply(_)));
+        let ticks_max = self.core.config().election_ticks_max;
+        if self.reads.stall.tick(do_reads_wait, self.state.last_applied(), ticks_max) {
             self.fail_confirmed_follower_reads();
         }
+
+        // Reads whose request has no response.
         if let Some(sent) = &mut self.reads.in_flight {
             sent.ticks_left -= 1;
             if sent.ticks_left == 0 {
@@ -265,13 +346,16 @@ impl ReadServer<'_> {
 
     /// Fails the reads that this replica took as the leader.
     pub(in crate::group) fn fail_leader_reads(&mut self) {
-        let (position, leader) = (self.state.position(), self.core.leader());
+        let position = self.state.position();
+        let leader = self.core.leader();
         self.drain(Lane::Leader, |_| true, |this, _, requester| this.replies.not_leader(requester, position, leader));
     }
 
     /// Abandons the ReadIndex request in flight, and fails all follower reads that have no index yet.
     pub(in crate::group) fn fail_unconfirmed_follower_reads(&mut self) {
         self.reads.in_flight = None;
+
+        // They are the newest of their lane. The older ones have their index, which stays valid under any leader.
         let is_unconfirmed = |wait| matches!(wait, ReadWait::ReadIndex(_));
         while let Some(batch) = self.reads.queue.pop_newest(Lane::Follower, is_unconfirmed) {
             self.finish(batch, |this, _, requester| this.refuse_without_leader(requester));
@@ -288,8 +372,10 @@ impl ReadServer<'_> {
     pub(in crate::group) fn close(&mut self) {
         self.fail_unconfirmed_follower_reads();
         self.fail_confirmed_follower_reads();
+
         let message = format!("this node is discarding its replica of group {}; ask another node", self.reads.group);
-        let (position, outcome) = (self.state.position(), OutcomeRef::Unavailable { message: &message });
+        let outcome = OutcomeRef::Unavailable { message: &message };
+        let position = self.state.position();
         for lane in [Lane::KeyOrder, Lane::Expiry, Lane::Removal] {
             self.drain(lane, |_| true, |this, _, requester| this.replies.error(requester, position, outcome));
         }
@@ -302,16 +388,21 @@ impl ReadServer<'_> {
         }
     }
 
+    /// Passes each read of a batch that has left the queue to `handle`.
     fn finish(&mut self, batch: ReadBatch, handle: impl Fn(&mut Self, &[u8], Requester)) {
         let mut ahead = batch.requests();
         for (number, (requester, request)) in batch.requests().enumerate() {
+            // A lookup mostly waits for memory, and the waits of several keys overlap if they are fetched together.
             if number % PREFETCH_KEYS_MAX == 0 && ahead.len() > 1 {
-                let next = ahead.by_ref().take(PREFETCH_KEYS_MAX).filter(|(_, request)| *request != REPLIED);
-                self.state.machine().prefetch(next.flat_map(|(_, request)| wire::view_request(request)));
+                let next = ahead.by_ref().take(PREFETCH_KEYS_MAX).map(|(_, request)| request);
+                let unanswered = next.filter(|request| *request != REPLIED);
+                self.state.machine().prefetch(unanswered.flat_map(wire::view_request));
             }
+
             self.arrived_us = batch.arrived_us(number);
             handle(self, request, requester);
         }
+
         drop(ahead);
         self.reads.queue.recycle(batch);
     }

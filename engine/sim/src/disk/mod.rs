@@ -495,8 +495,8 @@ impl Medium {
     }
 
     fn fill_image(&mut self, number: u32) {
-        self.image.clear();
-        self.image.resize(self.config.segment_bytes as usize, 0);
+        // This crate is only lightly optimised, so `resize` would write the zeros one by one.
+        self.image = vec![0; self.config.segment_bytes as usize];
         let blocks = self.image.chunks_exact_mut(self.config.block_bytes);
         for (target, block) in blocks.zip(&self.files[number as usize].blocks) {
             if let Some(block) = block {

@@ -248,6 +248,8 @@ pub struct Clients {
     pub(crate) leaderless: Vec<(GroupId, Requester)>,
     /// Before this tick, Redis pipelines assume that other connections have set fences (see `clients/reply_queue.rs`).
     pub(crate) fenced_until_tick: u64,
+    /// The bytes of the replies that wait in all reply queues, apart from one that is taken out.
+    parked_bytes: usize,
 
     // Users.
     /// Usage of this shard by rate-limited users.
@@ -282,6 +284,7 @@ impl Clients {
             script_results: Vec::new(),
             leaderless: Vec::new(),
             fenced_until_tick: 0,
+            parked_bytes: 0,
             usages: Usages::default(),
             nobody: Caller::nobody(),
             audit: Audit::default(),
@@ -353,6 +356,7 @@ impl Clients {
 
     /// Forgets a connection. Later replies to it are discarded.
     pub fn close(&mut self, id: ConnectionId) {
+        drop(self.take_queue(id));
         let Some(client) = self.find(id) else { return };
         client.open = false;
 
@@ -364,7 +368,6 @@ impl Clients {
         client.outgoing = Vec::new();
         client.held = HeldReads::default();
         client.delayed_refusals = Vec::new();
-        client.redis = None;
 
         let watches = std::mem::take(&mut client.watches);
         self.watches -= watches;

@@ -44,7 +44,7 @@ pub(crate) use self::recent::{EncodedChange, changes, shared_bytes};
 use self::recent::{History, Recent};
 use self::session::{RequestPosition, SessionLookup, Sessions};
 pub use self::store::keys_walked;
-pub(crate) use self::store::{DefragmentCursor, Leftovers, PREFETCH_KEYS_MAX, REMOVAL_BYTES, SLICE_BYTES};
+pub(crate) use self::store::{DefragmentCursor, KeyPrefetch, Leftovers, PREFETCH_KEYS_MAX, REMOVAL_BYTES, SLICE_BYTES};
 use self::store::{Listing, REMOVED_BYTES_MAX, REMOVED_MAX, Store};
 pub use self::stream::SnapshotHead;
 pub(crate) use self::stream::key_reader::LogOffsets;
@@ -265,7 +265,18 @@ impl StateMachine {
     /// Fetches the first key of each request into the CPU caches, for up to [`PREFETCH_KEYS_MAX`] requests together.
     #[inline]
     pub(crate) fn prefetch<'a>(&self, requests: impl Iterator<Item = &'a ArchivedRequest>) {
-        self.store.prefetch(requests.filter_map(|request| request.operations().next()?.key()));
+        let first_key = |request: &'a ArchivedRequest| match request.operations().next()? {
+            // HTTP reads a key as a range, which has its version.
+            OperationRef::Range { start, limit: 1, .. } => Some(start),
+            operation => operation.key(),
+        };
+        self.store.prefetch(requests.filter_map(first_key));
+    }
+
+    /// Lets `prefetch` fetch this key too.
+    #[inline]
+    pub(crate) fn add_to_prefetch<'a>(&'a self, key: &[u8], prefetch: &mut KeyPrefetch<'a>) {
+        self.store.add_to_prefetch(key, prefetch);
     }
 
     /// Applies one request. The result must depend only on the log, so the leader's checks are repeated.

@@ -17,6 +17,7 @@ mod leaves;
 mod members;
 mod memory;
 mod order;
+mod prefetch;
 #[cfg_attr(feature = "mutants", path = "store/planted.rs")]
 mod rules;
 mod scan;
@@ -41,6 +42,7 @@ use self::members::MemberIndexes;
 pub(super) use self::members::{EMPTY_BYTES, INDEXED_BYTES_MIN, Members};
 use self::order::KeyOrder;
 pub(super) use self::order::Listing;
+pub(crate) use self::prefetch::{KeyPrefetch, PREFETCH_KEYS_MAX};
 pub(super) use self::splice::Splice;
 pub(super) use self::table::POSITION_BITS;
 use self::table::Table;
@@ -48,9 +50,6 @@ use self::work::WorkMeter;
 pub use self::work::keys_walked;
 use super::RESERVED;
 use super::stream::copy_on_write::Copying;
-
-/// Maximum number of keys that are prefetched together.
-pub(crate) const PREFETCH_KEYS_MAX: usize = 16;
 
 /// The work of one slice of a long task. Work is counted in the bytes that a snapshot would copy in the same time.
 pub(crate) const SLICE_BYTES: u64 = 64 << 10;
@@ -219,19 +218,19 @@ impl Store {
         self.table.find(key_hash(key), |item| item.key() == key)
     }
 
-    /// Prefetches the items of up to [`PREFETCH_KEYS_MAX`] keys into the CPU caches. Each lookup waits for memory three times;
-    /// independent lookups issued back to back overlap these waits.
+    /// Fetches the items of up to [`PREFETCH_KEYS_MAX`] keys into the CPU caches.
     #[inline]
     pub(super) fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
-        let mut hashes = [0; PREFETCH_KEYS_MAX];
-        let count = hashes.iter_mut().zip(keys).map(|(hash, key)| *hash = key_hash(key)).count();
-        // Take the first item whose tag matches the hash. It is nearly always the right one, and skipping the key
-        // comparison avoids a wait for the item's memory.
-        let mut items = [None; PREFETCH_KEYS_MAX];
-        items.iter_mut().zip(&hashes[..count]).for_each(|(item, hash)| *item = self.table.find(*hash, |_| true));
-        let items = items[..count].iter().flatten();
-        std::hint::black_box(items.clone().fold(0, |touched, item| touched ^ item.block_bytes()));
-        item::prefetch_values(items.copied());
+        let mut prefetch = KeyPrefetch::default();
+        for key in keys.take(PREFETCH_KEYS_MAX) {
+            self.add_to_prefetch(key, &mut prefetch);
+        }
+        prefetch.fetch();
+    }
+
+    #[inline]
+    pub(super) fn add_to_prefetch<'a>(&'a self, key: &[u8], prefetch: &mut KeyPrefetch<'a>) {
+        prefetch.add(&self.table, key_hash(key));
     }
 
     /// Sets a key in place; returns whether it had a value.

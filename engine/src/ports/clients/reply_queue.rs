@@ -6,7 +6,7 @@
 //! ```
 //! Redis replies carry no ids, so only their order matches them to commands.
 //! Invariants: each command gets one reply, in order. A read sees all earlier writes of its connection and no later
-//! ones. Replies that are ready out of order use little memory.
+//! ones. Replies that are ready out of order use bounded memory.
 //!
 //! A command that returns values takes effect after all earlier commands, including those sent to other groups. It can
 //! simply wait for their replies. Two shortcuts let it take effect on arrival, so that a whole pipeline shares one
@@ -36,7 +36,8 @@ pub(crate) use self::merge::{Merge, ScanCursor, Then};
 
 /// Commands of one connection that may wait for their replies.
 const PENDING_MAX: usize = 4_096;
-/// No more commands are accepted while this many bytes of replies wait for earlier replies.
+/// No more commands are accepted while this many bytes of replies wait for earlier replies. Early reads that are accepted
+/// together may take more; see `Clients::parking_space`.
 const PARKED_BYTES_MAX: usize = 64 << 10;
 /// No more commands are accepted while this many bytes of requests are in flight.
 const UNDER_WAY_BYTES_MAX: usize = 1 << 20;
@@ -275,11 +276,6 @@ impl ReplyQueue {
         self.all.scripts > 0 && self.counts_of(group).scripts > 0
     }
 
-    /// The bytes of further replies that may wait for earlier ones.
-    pub(crate) fn parking_space(&self) -> usize {
-        PARKED_BYTES_MAX.saturating_sub(self.parked_bytes)
-    }
-
     /// Whether an ordinary read (neither early nor logged) is pending in a group other than `group`.
     pub(crate) fn reads_elsewhere(&self, group: u32) -> bool {
         self.all.reads > self.counts_of(group).reads
@@ -314,10 +310,9 @@ impl ReplyQueue {
         }
     }
 
-    /// The bytes that further early reads may return; `None` while an earlier request has yet to take effect.
-    pub(crate) fn space_for_early_reads(&self) -> Option<usize> {
-        let are_all_early = self.all.reads + self.all.logged == 0;
-        PARKED_BYTES_MAX.checked_sub(self.parked_bytes).filter(|_| are_all_early)
+    /// Whether all requests in flight have taken effect, so that the next read may be early too.
+    pub(crate) fn are_all_early(&self) -> bool {
+        self.all.reads + self.all.logged == 0
     }
 
     fn position_of(&self, group: u32) -> Result<usize, usize> {
@@ -578,6 +573,30 @@ mod tests {
         }
         let codes: Vec<_> = str::from_utf8(&out).unwrap().lines().flat_map(|line| line.split(' ').next()).collect();
         assert_eq!(codes, ["-TIMEOUT", "-TIMEOUT", "-TIMEOUT", "-TRYAGAIN"]);
+    }
+
+    #[test]
+    fn large_early_reads_share_a_round_within_a_bound_for_all_connections() {
+        const MIB: usize = 1 << 20;
+        let mut clients = Clients::new(4, 16 * MIB, 1);
+        let park = |clients: &mut Clients| {
+            let id = clients.open().expect("space");
+            clients.speak_redis(id);
+            let mut queue = clients.take_queue(id).expect("it does");
+            let space_bytes = clients.parking_space(&queue);
+            begin(&mut queue, 0, Class::Read).expect("nothing is under way");
+            queue.reply(vec![0; space_bytes], &mut Vec::new());
+            clients.put_queue(id, queue);
+            (id, space_bytes)
+        };
+
+        let [first, second, third] = [(); 3].map(|()| park(&mut clients));
+        assert_eq!([first.1, second.1, third.1], [2 * MIB, 2 * MIB, PARKED_BYTES_MAX]);
+
+        // Replies give their space back when they leave, and when their connection closes.
+        clients.answer_command(Requester { connection: first.0, correlation: 0 }, &DONE);
+        clients.close(third.0);
+        assert_eq!(park(&mut clients).1, 2 * MIB);
     }
 
     #[test]

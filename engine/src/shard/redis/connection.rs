@@ -60,6 +60,11 @@ impl Connection<'_> {
         self.shard.clients.is_full_with(self.id, Some(&self.queue))
     }
 
+    /// Whether a read that came now would be an early one, as far as the earlier commands decide that.
+    pub(super) fn expects_early_reads(&self) -> bool {
+        self.queue.reads_early && self.queue.are_all_early()
+    }
+
     /// Bytes of unsent replies, including those that wait for earlier replies.
     pub(super) fn unsent_bytes(&self) -> usize {
         self.shard.clients.unsent_bytes(self.id) + self.queue.parked_bytes()
@@ -262,14 +267,14 @@ impl Connection<'_> {
     /// The estimated size of the reply, if the request can be an early read and there is space to keep its reply
     /// waiting.
     fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
-        if !self.queue.reads_early
+        if !self.expects_early_reads()
             || asked.class != Class::Read
             || self.shard.clients.is_backlogged(self.id)
             || self.shard.clients.is_slice_used_up()
         {
             return None;
         }
-        let space_bytes = self.queue.space_for_early_reads()?;
+        let space_bytes = self.shard.clients.parking_space(&self.queue);
         let replica = self.shard.groups.get(group)?;
         let bytes = early_reply_bytes(asked.operations.iter().copied(), replica, self.shard.now)?;
         (self.batch.early_bytes + bytes <= space_bytes).then_some(bytes)

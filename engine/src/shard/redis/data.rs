@@ -3,6 +3,8 @@
 //! The most frequent commands map to native operations. All others go into the log verbatim.
 //! Invariant: a command is one request, so it is atomic.
 
+use std::ops::Deref;
+
 use ringraft_net::redis::commands::{self, Class, Command, Verb};
 use ringraft_net::redis::{Answer, Words};
 use ringraft_net::slots;
@@ -36,9 +38,26 @@ pub(super) struct Destination {
     pub(super) share: usize,
 }
 
+/// The operations of a request. Most commands have one, which needs no allocation.
+pub(super) enum Operations<'a> {
+    One(OperationRef<'a>),
+    Many(Vec<OperationRef<'a>>),
+}
+
+impl<'a> Deref for Operations<'a> {
+    type Target = [OperationRef<'a>];
+
+    fn deref(&self) -> &Self::Target {
+        match self {
+            Self::One(operation) => std::slice::from_ref(operation),
+            Self::Many(operations) => operations,
+        }
+    }
+}
+
 /// The request that a command translates to.
 pub(super) struct DataRequest<'a> {
-    pub(super) operations: Vec<OperationRef<'a>>,
+    pub(super) operations: Operations<'a>,
     pub(super) class: Class,
     pub(super) answer: Answer,
 }
@@ -46,13 +65,13 @@ pub(super) struct DataRequest<'a> {
 impl<'a> DataRequest<'a> {
     /// A request that carries the command's text unchanged. `group` names the group for a command without keys.
     pub(super) fn verbatim(group: Option<u32>, text: &'a [u8], class: Class) -> Self {
-        Self { operations: vec![OperationRef::Command { group, text }], class, answer: Answer::Reply }
+        Self { operations: Operations::One(OperationRef::Command { group, text }), class, answer: Answer::Reply }
     }
 
     /// The slot of the command's keys.
     pub(super) fn slot(&self) -> Result<u16, SlotError> {
         let (mut found, mut differs) = (None, false);
-        for operation in &self.operations {
+        for operation in &*self.operations {
             let mut slots = operation.keys().map(slots::slot);
             let slot = slots.next().ok_or_else(|| match operation {
                 OperationRef::Command { text, .. } => SlotError::WrongCount(commands::wrong_count(text)),
@@ -76,17 +95,19 @@ impl<'a> DataRequest<'a> {
 
 /// Translates a command whose arity has been checked.
 pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> DataRequest<'a> {
+    use Operations::{Many, One};
+
     let (key, value) = (words.get(1).unwrap_or_default(), words.get(2).unwrap_or_default());
     let (operations, answer) = match (command.verb, words.len()) {
-        (Verb::Get, _) => (vec![OperationRef::Get { key }], Answer::Value),
-        (Verb::MGet, _) => (words.from(1).map(|key| OperationRef::Get { key }).collect(), Answer::Values),
-        (Verb::Set, 3) => (vec![OperationRef::Put { key, value }], Answer::Ok),
+        (Verb::Get, _) => (One(OperationRef::Get { key }), Answer::Value),
+        (Verb::MGet, _) => (Many(words.from(1).map(|key| OperationRef::Get { key }).collect()), Answer::Values),
+        (Verb::Set, 3) => (One(OperationRef::Put { key, value }), Answer::Ok),
         (Verb::MSet, count) if !count.is_multiple_of(2) => {
             let pairs = words.from(1).step_by(2).zip(words.from(2).step_by(2));
-            (pairs.map(|(key, value)| OperationRef::Put { key, value }).collect(), Answer::Ok)
+            (Many(pairs.map(|(key, value)| OperationRef::Put { key, value }).collect()), Answer::Ok)
         }
-        (Verb::Del, _) => (words.from(1).map(|key| OperationRef::Delete { key }).collect(), Answer::Count),
-        _ => (vec![OperationRef::Command { group: None, text: words.text() }], Answer::Reply),
+        (Verb::Del, _) => (Many(words.from(1).map(|key| OperationRef::Delete { key }).collect()), Answer::Count),
+        _ => (One(OperationRef::Command { group: None, text: words.text() }), Answer::Reply),
     };
     DataRequest { operations, class: command.class(words.from(0)), answer }
 }

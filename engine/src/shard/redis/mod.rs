@@ -23,6 +23,7 @@ mod cluster;
 mod connection;
 mod data;
 mod groups;
+mod lookahead;
 mod masters;
 mod port;
 mod redirects;
@@ -157,7 +158,15 @@ impl Commands {
         }
         client.session.needed_bytes = 0;
         let mut work = 0;
+        let mut prefetched = 0;
         while work < WORK_MAX && !client.is_full() {
+            if client.expects_early_reads() {
+                if prefetched == 0 {
+                    prefetched = lookahead::prefetch(received.filled(), arguments, &client.shard);
+                }
+                prefetched -= 1;
+            }
+
             let unsent_bytes = client.unsent_bytes();
             let mut array = None;
             let bytes = match read(received.filled(), client.shard.limits().frame_bytes_max, arguments, &mut array) {

@@ -15,7 +15,7 @@ use ringraft_net::slots;
 use ringraft_net::wire::OperationRef;
 
 use super::connection::{Connection, Next};
-use super::data::DataRequest;
+use super::data::{DataRequest, Operations};
 use super::port::{RedisPort, Responder};
 use super::session::Transaction;
 use super::table::TransactionCommand;
@@ -111,8 +111,10 @@ fn execute(client: &mut Connection<'_>) -> Next {
         });
     }
 
-    let next =
-        client.ask(&DataRequest { operations, class: Class::Exchange, answer: Answer::Transaction }, Then::Reply);
+    let next = client.ask(
+        &DataRequest { operations: Operations::Many(operations), class: Class::Exchange, answer: Answer::Transaction },
+        Then::Reply,
+    );
     if next != Next::Taken {
         (client.session.transaction, client.session.watched) = (Some(transaction), watched); // for the retry
     } else if has_unwatch && !client.queue.is_idle() {

@@ -455,9 +455,8 @@ impl OpenBatch {
         let Some(reply_bytes) = early_reply_bytes(request.operations(), replica, shard.io.now()) else { return false };
 
         // The reply stays in the reply queue until the leader is confirmed.
-        let clients = &mut shard.io.clients;
-        let space_bytes = clients.queue(self.connection).map_or(0, |queue| queue.parking_space());
-        reply_bytes <= space_bytes && !clients.is_backlogged(self.connection)
+        let clients = &shard.io.clients;
+        reply_bytes <= clients.parking_space_of(self.connection) && !clients.is_backlogged(self.connection)
     }
 
     /// Returns the shares that the reply to a logged request needs in the present state.

@@ -4,8 +4,8 @@ use ringraft_net::redis::{Answer, Version};
 use ringraft_net::wire::OutcomeRef;
 use ringraft_raft::GroupId;
 
-use super::{FAILING_TICKS, ReplyQueue, Resume};
-use crate::ports::clients::{ClientState, Clients, ConnectionId, Requester};
+use super::{FAILING_TICKS, PARKED_BYTES_MAX, ReplyQueue, Resume};
+use crate::ports::clients::{BACKLOG_BYTES, ClientState, Clients, ConnectionId, Requester, SLICE_BYTES};
 
 impl Clients {
     /// A connection speaks the Redis protocol from now on.
@@ -26,13 +26,33 @@ impl Clients {
 
     /// Takes a connection's reply queue out. The caller must return it with [`Self::put_queue`] before any group runs.
     pub(crate) fn take_queue(&mut self, id: ConnectionId) -> Option<Box<ReplyQueue>> {
-        self.find(id)?.redis.take()
+        let queue = self.find(id)?.redis.take()?;
+        self.parked_bytes -= queue.parked_bytes;
+        Some(queue)
     }
 
     pub(crate) fn put_queue(&mut self, id: ConnectionId, queue: Box<ReplyQueue>) {
+        let parked_bytes = queue.parked_bytes;
         if let Some(client) = self.find(id) {
             client.redis = Some(queue);
+            self.parked_bytes += parked_bytes;
         }
+    }
+
+    /// The bytes that further early reads of the connection with this `queue` may return.
+    ///
+    /// With little space, a pipeline of large values would need a round for each. So it may take as much as ordinary reads
+    /// may leave unsent. But a leader without a quorum keeps all such replies, so the connections share one bound too.
+    pub(crate) fn parking_space(&self, queue: &ReplyQueue) -> usize {
+        let shared_bytes = SLICE_BYTES.saturating_sub(self.parked_bytes);
+        let bytes_max = shared_bytes.min(BACKLOG_BYTES).min(self.outgoing_bytes_max).max(PARKED_BYTES_MAX);
+        bytes_max.saturating_sub(queue.parked_bytes)
+    }
+
+    /// Like [`Self::parking_space`], for a connection whose queue is not taken out.
+    pub(crate) fn parking_space_of(&self, id: ConnectionId) -> usize {
+        let queue = self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref());
+        queue.map_or(0, |queue| self.parking_space(queue))
     }
 
     /// Whether this is a Redis client that sends commands without waiting for earlier replies.

@@ -99,8 +99,8 @@ const MISLED_PER_MILLION: u32 = 400_000;
 const FACTOR_PER_MILLION: u32 = 400_000;
 /// The share of its tasks in which it sleeps through the death of a machine, in a plan that has such deaths.
 const SLEEP_PER_MILLION: u32 = 300_000;
-/// What the refusal of a change says if it would hurt now. The last one asks for a lower factor.
-const HARMS: [&str; 4] = ["lost the majority", "nodes that work", "no room for", "ringraft cluster replicas"];
+/// What the refusal of a change says if it would hurt now. After the last one, a lower factor may help.
+const HARMS: [&str; 4] = ["lost the majority", "nodes that work", "no room for", "node(s) would work"];
 /// The minimum interval between the operator's steps.
 const STEP_US: u64 = 150_000;
 

@@ -72,7 +72,8 @@ impl<'a> Moves<'a> {
         self.view.topology.ids_of(self.room.tight() & self.layout.alive & self.layout.staying)
     }
 
-    /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count.
+    /// Gives groups their new targets, so that at most `moves_max` move at once. Group 0 does not count, and neither
+    /// does a move that may never end.
     pub(super) fn begin(&self, next: &mut Topology, moves_max: usize) {
         let view = self.view;
         let mut takes_back = false;
@@ -83,7 +84,8 @@ impl<'a> Moves<'a> {
             }
         }
 
-        let mut moves_left = moves_max.saturating_sub(self.moving().filter(|group| !self.is_stuck(*group)).count());
+        let counted = self.moving().filter(|group| !self.is_stuck(*group) && !self.may_not_fit(*group));
+        let mut moves_left = moves_max.saturating_sub(counted.count());
 
         // Moves off leaving nodes that are dead or lag have a limit of their own, which avoids a deadlock: other moves
         // may wait for a repair, and a repair waits until the leaving nodes that do not answer are removed.
@@ -259,16 +261,18 @@ impl<'a> Moves<'a> {
         if view.is_settled(group) {
             return false;
         }
-
-        // A learner that has caught up holds the group already.
-        let lacks_copy = |node: &NodeId| !view.report(group).is_some_and(|report| report.has_caught_up(*node));
-        let lacks_room = self.room.outgrown_by(group, view.newcomers(group)).iter().any(lacks_copy);
-
         let target = view.topology.replicas(group);
-        lacks_room
-            || !view.has_live_majority(target)
+        !view.has_live_majority(target)
             || view.newcomers(group).any(|node| !view.is_alive(node) || self.placing.absences.is_out(node))
             || self.keeps_unsound_voter(group, target)
+    }
+
+    /// Whether a moving group is larger than the room of a node that has yet to get it. A part of the copy may have used
+    /// that room, so the move may still end.
+    fn may_not_fit(&self, group: GroupId) -> bool {
+        let Some(report) = self.view.report(group) else { return false };
+        let outgrown = self.room.outgrown_by(group, self.view.newcomers(group));
+        outgrown.iter().any(|node| !report.has_caught_up(*node))
     }
 
     /// Whether a group would shrink to a lower replication factor, but keep a voter that is dead or lags. The group's

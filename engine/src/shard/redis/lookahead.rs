@@ -3,6 +3,7 @@
 //! A group does that for the ordinary reads that it answers together. But an early read is looked up when its command is
 //! taken (`ports/clients/reply_queue.rs`), so each would wait for memory on its own.
 
+use ringraft_net::limits::KEY_BYTES_MAX;
 use ringraft_net::redis::{Arguments, Read};
 use ringraft_net::slots;
 
@@ -19,6 +20,7 @@ pub(super) fn prefetch(mut bytes: &[u8], arguments: &mut Arguments, shard: &Redi
     {
         // Nearly all reads have their key as the first argument, and a wrong guess does no harm.
         if let Some(key) = arguments.words(bytes).get(1)
+            && key.len() <= KEY_BYTES_MAX
             && let Some(replica) = shard.groups.get(shard.group_of(slots::slot(key)))
         {
             replica.state.machine().add_to_prefetch(key, &mut keys);

@@ -160,7 +160,7 @@ impl Commands {
         let mut work = 0;
         let mut prefetched = 0;
         while work < WORK_MAX && !client.is_full() {
-            if client.expects_early_reads() {
+            if client.expects_early_reads() && client.queue.awaits == Awaits::Nothing {
                 if prefetched == 0 {
                     prefetched = lookahead::prefetch(received.filled(), arguments, &client.shard);
                 }

@@ -10,7 +10,7 @@
 //! exchange of heartbeats with a quorum. A follower asks its leader, with a *ReadIndex request*.
 //!
 //! This file exchanges those proofs with the core and the peers. `queue.rs` holds the waiting reads, and `serve.rs` replies
-//! to the clients. None of them touches the storage.
+//! to the clients. None of them touches the storage. A *turn* is one pass of the shard over all events that are ready.
 //!
 //! # An example
 //!
@@ -74,7 +74,8 @@ struct FollowerRequest {
     round: ReadContext,
 }
 
-/// How far the search has come for an index that covers everything which was committed when the search began.
+/// A query for a read index without a client's read, and how far it has come. A requested snapshot needs one, so that it
+/// holds everything that was committed when the query began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CommitQuery {
     Unasked,
@@ -294,7 +295,7 @@ impl Reads {
         // A follower has one request in flight, so it has abandoned any earlier one.
         self.follower_requests.retain(|request| request.from != from);
 
-        // It will wait for the entries that are committed now, and a commit round may have left it out.
+        // The follower will wait for the entries that are committed now, which may have gone to a mere quorum.
         core.send_to_all();
 
         // This replica does not lead, or has not committed an entry of its term.
@@ -377,7 +378,7 @@ impl Reads {
 
     /// The latest known time such that everything committed before it is applied here.
     fn fresh_at_us(&mut self, core: &RaftCore, applied: Index) -> Option<u64> {
-        // While a replica leads, no other one commits anything.
+        // A leader may have been deposed. It knows only until when a quorum has followed it, and no other one committed.
         if core.role() == Role::Leader {
             return core.led_until_us().filter(|_| applied >= core.commit_index());
         }

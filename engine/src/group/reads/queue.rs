@@ -1,4 +1,4 @@
-//! The queue in which all reads of a replica wait.
+//! The queue in which the reads of a replica wait for their proof, and for its state.
 //!
 //! # The problem
 //!
@@ -6,7 +6,7 @@
 //! reads that arrive one after another and wait for the same event share a *batch*, and only batches are looked at.
 //!
 //! The batches of one queue would wait for each other: a range that needs seconds of sorting would hold up every get. So
-//! there is one *lane* for each cause of waiting. A read passes through these waits, and skips those that it does not need:
+//! causes that end independently each have a *lane*. A read passes through these waits, and skips those that it does not need:
 //!
 //! ```text
 //!   Leader:    Quorum ────confirm──> Apply ──┐
@@ -33,6 +33,9 @@ use crate::ports::clients::Requester;
 const SPARE_BATCHES_MAX: usize = 8;
 
 /// A sequence of batches that become ready in order.
+///
+/// A new lane also needs a place in `ReadQueue::lanes`, a [`ReadWait`], an event that serves it, and a mention in
+/// `ReadServer::close`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lane {
     /// Linearizable reads at the leader.

@@ -3,7 +3,7 @@
 //! # The problem
 //!
 //! A read needs a proof that the state is recent enough (`mod.rs`). Which proof depends on its consistency, and
-//! [`ReadServer::take`] chooses it. But a read that has its proof may have to wait further, in this order:
+//! [`ReadServer::take`] chooses it. But a read that has its proof may have to wait further, also more than once:
 //!
 //! | it waits | while | in |
 //! |---|---|---|
@@ -12,11 +12,12 @@
 //! | for removal | it would count or skip many due keys | `Lane::Removal` |
 //! | for the order | it is a range, and the keys are not sorted yet | `Lane::KeyOrder` |
 //!
-//! A due key cannot simply be left out. Only the log makes a key expire, so a later read at a replica with a slower clock
-//! could show the key again.
+//! A key *expires* when the *log time* passes its time: the latest time that a leader has written into an entry. Entries
+//! then *remove* expired keys, a bounded number at a time. A due key cannot simply be left out of a reply, because a later
+//! read at a replica with a slower clock could show it again.
 //!
-//! An *early* read, which only a Redis pipeline makes, takes these steps the other way round. Its reply is built on arrival,
-//! and sent once a *round* of heartbeats has confirmed the leader.
+//! An *early* read, which only a Redis pipeline makes, has none of these waits. Its reply is built on arrival, and sent
+//! once a *round* of heartbeats has confirmed the leader.
 //!
 //! # An example
 //!
@@ -29,10 +30,11 @@
 //! - A read is answered once, from a state at least as new as the one that it waited for. An early read is answered
 //!   from the state at its arrival, if a later round confirms the leader.
 //! - Unless the read is stale, a replica never shows a key that was due by its clock when the read arrived.
-//! - A read waits at most one election timeout for a key to expire, and then fails. A follower cannot tell whether its
-//!   own clock is ahead or the leader cannot commit the time.
-//! - A follower read fails if the leader changes, if the link to it breaks, or if an election timeout passes without a
-//!   response. Once confirmed, it no longer needs that leader. It times out if nothing is applied for an election timeout.
+//! - A wait for a key to expire lasts at most one election timeout, and then the read fails. This replica's clock may be
+//!   ahead, or the leader may be unable to commit an entry, and a follower cannot tell which.
+//! - A follower read without an index fails if the leader changes, if the link to it breaks, or if an election timeout passes
+//!   without a response. One that has its index, and so is *confirmed*, needs no leader. It times out if nothing is
+//!   applied for that long.
 //! - A read that fails is always safe to repeat.
 
 use ringraft_net::protocols::RequestTime;
@@ -171,7 +173,7 @@ impl ReadServer<'_> {
             let is_over = obstacle.is_none() || ticks_left == 0;
             let Some(batch) = self.reads.queue.pop_oldest(lane, |_| is_over) else { return };
 
-            // These reads do not look for due keys again. Keys that expire without a pause would keep them for ever.
+            // The reply skips `resume`, or keys that became due since the reads began to wait would delay them again.
             self.finish(batch, |this, request, requester| {
                 if let Some(message) = obstacle {
                     this.refuse(requester, message);
@@ -224,7 +226,8 @@ impl ReadServer<'_> {
 
     /// Applies back-pressure. Returns `true` if the reply to this read may be written now.
     ///
-    /// Otherwise the read is taken care of: the connection holds it, and the shard passes it to [`Self::resume`] later.
+    /// Otherwise the connection holds the read, and the shard passes it to [`Self::resume`] later. If it holds too many, the
+    /// read is refused.
     fn admit_reply(&mut self, request: &[u8], requester: Requester) -> bool {
         let clients = &mut *self.replies.clients;
         let connection = requester.connection;
@@ -368,7 +371,7 @@ impl ReadServer<'_> {
         self.drain(Lane::Follower, is_confirmed, |this, _, requester| this.refuse(requester, &message));
     }
 
-    /// Fails the reads that outlive a loss of leadership, because the node drops this replica.
+    /// The node drops this replica. Fails all reads but those of a leader, which [`Self::fail_leader_reads`] fails.
     pub(in crate::group) fn close(&mut self) {
         self.fail_unconfirmed_follower_reads();
         self.fail_confirmed_follower_reads();

@@ -92,7 +92,7 @@ pub fn bound_unsent(socket: &impl AsFd, bytes: u32) -> io::Result<()> {
     SockRef::from(socket).set_tcp_notsent_lowat(bytes)
 }
 
-/// Lets a link between nodes send a lost packet again after 5 ms, or after its measured round trip if that is longer.
+/// Lets a link between nodes send a lost packet again as early as 5 ms after its measured round trip.
 ///
 /// Call it at both ends, because the option also shortens the delay of acknowledgements. A client would delay its own
 /// for longer, and get every reply twice.
@@ -112,6 +112,16 @@ pub fn retransmit_soon(socket: &impl AsFd) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_link_between_nodes_retransmits_soon_if_the_kernel_can() {
+        let release = rustix::system::uname().release().to_string_lossy().into_owned();
+        let version: Vec<u32> = release.split(['.', '-']).take(2).map(|part| part.parse().unwrap()).collect();
+
+        // A distribution may have added the option to an older kernel.
+        let socket = socket2::Socket::new(socket2::Domain::IPV4, socket2::Type::STREAM, None).unwrap();
+        assert!(retransmit_soon(&socket) || version[..] < [6, 15][..], "Linux {release}");
+    }
 
     #[test]
     fn options_are_set() {

@@ -179,4 +179,6 @@ impl Entrance {
 }
 
 #[cfg(test)]
+mod costs;
+#[cfg(test)]
 mod tests;

@@ -1,6 +1,6 @@
 //! A fake node for tests that serves little besides its status.
 //!
-//! Invariant: it counts the requests it receives and never carries out a client request.
+//! Invariant: it counts the requests it receives and stores nothing.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,10 +9,11 @@ use std::time::Duration;
 use axum::Router;
 use ringraft_client::Options;
 use ringraft_client::tokio::Client;
-use ringraft_net::frame::{self, FrameKind};
+use ringraft_net::frame::{self, Frame, FrameKind};
 use ringraft_net::handshake::{Acceptor, Identity};
 use ringraft_net::limits::Limits;
-use ringraft_net::wire::{self, NodeInfo, OutcomeRef, Position, ReplyRef, Topology};
+use ringraft_net::wire::items::{self, ItemRef};
+use ringraft_net::wire::{self, NodeInfo, OperationRef, OperationResultRef, OutcomeRef, Position, ReplyRef, Topology};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -50,6 +51,8 @@ pub(crate) struct Script {
     pub(crate) requests: usize,
     /// If set, it refuses client requests as `Unavailable` with this message. Otherwise it does not answer them.
     pub(crate) refusal: Option<String>,
+    /// If set, it answers reads with this value, and takes every write.
+    pub(crate) value: Option<Vec<u8>>,
 }
 
 /// Runs a test on a runtime of its own.
@@ -108,8 +111,15 @@ pub(crate) struct Fake {
 impl Fake {
     pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let script =
-            Script { leader: NODE, leaderless_statuses: 0, answers: true, statuses: 0, requests: 0, refusal: None };
+        let script = Script {
+            leader: NODE,
+            leaderless_statuses: 0,
+            answers: true,
+            statuses: 0,
+            requests: 0,
+            refusal: None,
+            value: None,
+        };
         let fake = Self { address: listener.local_addr().unwrap(), script: Arc::new(Mutex::new(script)) };
         let accepting = fake.clone();
         tokio::spawn(async move {
@@ -159,9 +169,9 @@ impl Fake {
                 }
             }
             while let Some(frame) = frame::parse(&received, &Limits::CLIENT).unwrap().filter(|_| greeted) {
-                let (kind, correlation, total_bytes) = (frame.kind, frame.correlation, frame.total_bytes);
+                self.asked(&frame, &mut out);
+                let total_bytes = frame.total_bytes;
                 received.drain(..total_bytes);
-                self.asked(kind, correlation, &mut out);
             }
             if stream.write_all(&out).await.is_err() {
                 return;
@@ -169,9 +179,10 @@ impl Fake {
         }
     }
 
-    fn asked(&self, kind: FrameKind, correlation: u32, out: &mut Vec<u8>) {
+    fn asked(&self, frame: &Frame<'_>, out: &mut Vec<u8>) {
+        let correlation = frame.correlation;
         let mut script = self.script();
-        match kind {
+        match frame.kind {
             FrameKind::Status => {
                 script.statuses += 1;
                 if script.answers {
@@ -184,6 +195,8 @@ impl Fake {
                 if let Some(message) = &script.refusal {
                     let outcome = OutcomeRef::Unavailable { message };
                     ReplyRef { position: Position::default(), outcome, term: 0 }.append_frame(out, correlation);
+                } else if let Some(value) = &script.value {
+                    append_result(frame, value, out);
                 }
             }
         }
@@ -193,6 +206,22 @@ impl Fake {
         let node = |node| NodeInfo { node, addresses: vec![self.address.to_string()] };
         Topology { epoch: 1, groups: 1, shards: 1, nodes: vec![node(NODE)], leaders: vec![Some(NODE)] }
     }
+}
+
+/// Answers a request of one operation as if every key had this value.
+fn append_result(frame: &Frame<'_>, value: &[u8], out: &mut Vec<u8>) {
+    let mut listed = Vec::new();
+    let result = match wire::view_request(frame.head).unwrap().operations().next().unwrap() {
+        OperationRef::OpenSession { .. } => OperationResultRef::Session { client: 1 },
+        OperationRef::Get { .. } => OperationResultRef::Value(Some(value)),
+        OperationRef::Range { start, .. } => {
+            items::push(&mut listed, &ItemRef { key: start, value: Some(value), version: 1 });
+            OperationResultRef::Items { items: &listed, more: false }
+        }
+        _ => OperationResultRef::Put { replaced: true },
+    };
+    let outcome = OutcomeRef::Done(&[result]);
+    ReplyRef { position: Position::default(), outcome, term: 1 }.append_frame(out, frame.correlation);
 }
 
 fn status(leader: Option<u64>) -> String {

@@ -13,7 +13,8 @@
 //!
 //! # Invariants
 //!
-//! - A call that is reset costs only that call, however many there are.
+//! - Calls that are reset do not close their connection, however many there are.
+//! - A connection without output keeps no buffer for it.
 //! - When a turn ends, its output is in the socket, or the task wakes when the socket takes more.
 
 use std::convert::Infallible;
@@ -21,7 +22,7 @@ use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use axum::http::Request;
@@ -31,7 +32,7 @@ use hyper::server::conn::http2::Builder;
 use hyper::service::Service;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::Watcher;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, BufWriter, ReadBuf, Take};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf, Take};
 
 use crate::entrance::Answering;
 use crate::limits::bodies::http2_windows;
@@ -45,14 +46,14 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// The connection is closed if a ping is unanswered for this long.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most bytes that a turn reads.
-const READ_BYTES_MAX: u64 = 16 << 10;
+/// The most bytes that a turn reads: a little more than the longest frame.
+const READ_BYTES_MAX: u64 = 17 << 10;
 /// The fewest bytes that begin a call and reset it: a `HEADERS` frame with three indexed fields, and a `RST_STREAM`.
 const RESET_CALL_BYTES_MIN: usize = (9 + 3) + (9 + 4);
 /// The most calls that one turn can find reset. It may also decode what the turn before has read.
 const RESET_CALLS_MAX: usize = 2 * READ_BYTES_MAX as usize / RESET_CALL_BYTES_MIN + 1;
-/// Output beyond this is written before the turn ends.
-const WRITE_BYTES_MAX: usize = 32 << 10;
+/// Output of this length goes to the socket at once. That includes each full frame of a long response, which is not copied.
+const WRITE_BYTES_MAX: usize = 16 << 10;
 
 /// Serves the connection until it ends.
 pub(crate) async fn serve(
@@ -82,44 +83,71 @@ pub(crate) async fn serve(
 }
 
 /// The socket, which the library shares with the code that begins and ends its turns. Both run in one task.
-struct TurnSocket<S>(Arc<Mutex<Take<BufWriter<S>>>>);
+struct TurnSocket<S>(Arc<Mutex<Turn<S>>>);
+
+struct Turn<S> {
+    /// Its limit is what this turn may still read.
+    socket: Take<S>,
+    unsent: Vec<u8>,
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Turn<S> {
+    fn writer(&mut self) -> Pin<&mut S> {
+        Pin::new(self.socket.get_mut())
+    }
+
+    fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.unsent.is_empty() {
+            match ready!(Pin::new(self.socket.get_mut()).poll_write(context, &self.unsent))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                count => drop(self.unsent.drain(..count)),
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+}
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TurnSocket<S> {
     fn new(socket: S) -> Self {
-        Self(Arc::new(Mutex::new(BufWriter::with_capacity(WRITE_BYTES_MAX, socket).take(0))))
+        Self(Arc::new(Mutex::new(Turn { socket: socket.take(0), unsent: Vec::new() })))
     }
 
     fn share(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Take<BufWriter<S>>> {
+    fn lock(&self) -> MutexGuard<'_, Turn<S>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn begin_turn(&self) {
-        self.lock().set_limit(READ_BYTES_MAX);
+        self.lock().socket.set_limit(READ_BYTES_MAX);
     }
 
     fn end_turn(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(self.lock().get_mut()).poll_flush(context)
+        let mut turn = self.lock();
+        ready!(turn.poll_send(context))?;
+        turn.unsent = Vec::new();
+
+        // TLS has a buffer of its own.
+        turn.writer().poll_flush(context)
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for TurnSocket<S> {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let mut socket = self.lock();
+        let socket = &mut self.lock().socket;
         if socket.limit() == 0 {
             context.waker().wake_by_ref();
             return Poll::Pending;
         }
-        Pin::new(&mut *socket).poll_read(context, buffer)
+        Pin::new(socket).poll_read(context, buffer)
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TurnSocket<S> {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(self.lock().get_mut()).poll_write(context, bytes)
+        self.poll_write_vectored(context, &[IoSlice::new(bytes)])
     }
 
     fn poll_write_vectored(
@@ -127,7 +155,20 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TurnSocket<S> {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(self.lock().get_mut()).poll_write_vectored(context, slices)
+        let mut turn = self.lock();
+        let bytes: usize = slices.iter().map(|slice| slice.len()).sum();
+        if turn.unsent.len() + bytes >= WRITE_BYTES_MAX {
+            ready!(turn.poll_send(context))?;
+        }
+        if bytes >= WRITE_BYTES_MAX {
+            return turn.writer().poll_write_vectored(context, slices);
+        }
+
+        turn.unsent.reserve(bytes);
+        for slice in slices {
+            turn.unsent.extend_from_slice(slice);
+        }
+        Poll::Ready(Ok(bytes))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -140,6 +181,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for TurnSocket<S> {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(self.lock().get_mut()).poll_shutdown(context)
+        let mut turn = self.lock();
+        ready!(turn.poll_send(context))?;
+        turn.writer().poll_shutdown(context)
     }
 }
+
+#[cfg(test)]
+pub(crate) mod frames;
+#[cfg(test)]
+mod tests;

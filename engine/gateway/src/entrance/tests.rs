@@ -162,3 +162,44 @@ fn every_guard_holds_on_every_route() {
         }
     });
 }
+
+#[test]
+fn all_threads_and_listeners_share_one_limit_of_calls() {
+    run(async {
+        let fake = Fake::start().await;
+        let state = fake.state(|settings| settings.requests_max = 1);
+        let outbox = Arc::new(ClientOutbox::new(state.settings()));
+        let guards = Arc::new(Guards { state, node: Arc::default(), spans: None });
+        let call = || {
+            let request = Request::post("/kv.v1.KVService/Put").header("content-type", "application/grpc");
+            let entrance = Entrance::of_clients(&guards, true, true);
+            entrance.call(&Arc::default(), &outbox, request.body(KEY_MESSAGE.into()).unwrap())
+        };
+
+        tokio::spawn(call());
+        until(|| fake.script().requests > 0).await;
+        assert_eq!(call().await.unwrap().headers()["grpc-status"], "8");
+    });
+}
+
+#[test]
+fn a_write_whose_caller_has_left_at_once_does_not_reach_the_cluster() {
+    run(async {
+        let fake = Fake::start().await;
+        fake.script().value = Some(Vec::new());
+        let state = fake.state(|_| {});
+        let outbox = Arc::new(ClientOutbox::new(state.settings()));
+        let entrance = Entrance::of_clients(&Arc::new(Guards { state, node: Arc::default(), spans: None }), true, true);
+        let call = || {
+            let request = Request::post("/kv.v1.KVService/Put").header("content-type", "application/grpc");
+            entrance.call(&Arc::default(), &outbox, request.body(KEY_MESSAGE.into()).unwrap())
+        };
+        call().await.unwrap();
+        let before = fake.script().requests;
+
+        // hyper polls a call once before it sees that the call was reset.
+        assert!(futures_lite::future::poll_once(call()).await.is_none());
+        call().await.unwrap();
+        assert_eq!(fake.script().requests, before + 1);
+    });
+}

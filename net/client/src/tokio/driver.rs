@@ -104,6 +104,8 @@ impl Driver {
         let tag = self.next_tag;
         self.next_tag += 1;
         let (submitted, reply) = match command {
+            // The caller has given up already. After a pause there may be thousands, which would displace live requests.
+            DriverCommand::Request { reply, .. } if reply.is_closed() => return,
             DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply } => {
                 // Most requests have one operation, which then needs no allocation.
                 let operations: &[_] = match &operations[..] {

@@ -4,6 +4,7 @@
 //! keep space for the request and for the wait at a full queue, several hundred bytes in all.
 
 use std::fmt;
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
@@ -34,19 +35,26 @@ impl PendingAnswer {
         let queueing = async move { commands.send(unsent.into_inner()).await.is_ok() };
         Self { queueing: Some(Box::pin(queueing)), answer }
     }
+
+    /// Waits until the driver has the request, so that it proceeds while the caller awaits another one.
+    pub(super) async fn queued(mut self) -> Result<Self, ClientError> {
+        poll_fn(|context| self.poll_queued(context)).await?;
+        Ok(self)
+    }
+
+    fn poll_queued(&mut self, context: &mut Context<'_>) -> Poll<Result<(), ClientError>> {
+        let Some(queueing) = &mut self.queueing else { return Poll::Ready(Ok(())) };
+        let is_queued = ready!(queueing.as_mut().poll(context));
+        self.queueing = None;
+        Poll::Ready(if is_queued { Ok(()) } else { Err(ClientError::Closed { outcome_unknown: false }) })
+    }
 }
 
 impl Future for PendingAnswer {
     type Output = Result<Answer<Vec<OperationResult>>, ClientError>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        if let Some(queueing) = &mut self.queueing {
-            let is_queued = ready!(queueing.as_mut().poll(context));
-            self.queueing = None;
-            if !is_queued {
-                return Poll::Ready(Err(ClientError::Closed { outcome_unknown: false }));
-            }
-        }
+        ready!(self.poll_queued(context))?;
 
         let outcome = ready!(Pin::new(&mut self.answer).poll(context));
         let ((position, term), reply) = outcome.map_err(|_| ClientError::Closed { outcome_unknown: true })??;

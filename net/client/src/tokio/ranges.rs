@@ -67,7 +67,7 @@ impl Client {
                 for (group, operation) in some {
                     let left = Some(time_left());
                     let asked = self.submit(vec![operation.clone()], consistency, max_staleness_ms, left);
-                    answers.push((*group, asked));
+                    answers.push((*group, asked.queued().await?));
                 }
                 for (group, answer) in answers {
                     let (items, more) = listed(answer.await?)?.value;

@@ -16,7 +16,7 @@ mod write;
 
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::extract::State;
 use axum::http::{Method, Request, Response, Uri};
 use axum::response::IntoResponse;
@@ -34,11 +34,16 @@ pub(super) const PREFIX: &str = "/kv/";
 /// The route pattern that matches every path under `PREFIX`.
 pub(crate) const ROUTE: &str = "/kv/{*key}";
 
-/// Whether [`answer`] can handle this request directly, bypassing the router. `HEAD` needs the router, which removes
-/// the response's body.
+/// Whether [`answer`] can handle this request directly, bypassing the router.
 pub(crate) fn is_direct(request: &Request<Body>) -> bool {
-    !raw_key(request.uri()).is_empty()
-        && matches!(*request.method(), Method::PUT | Method::POST | Method::GET | Method::DELETE)
+    let is_plain = match *request.method() {
+        Method::PUT | Method::POST | Method::DELETE => true,
+        // A read may wait, and only the router's way reads a body before that.
+        Method::GET => request.body().is_end_stream(),
+        // The router removes the body of the response to `HEAD`.
+        _ => false,
+    };
+    is_plain && !raw_key(request.uri()).is_empty()
 }
 
 /// Answers a request that has passed the router, and its limits there.

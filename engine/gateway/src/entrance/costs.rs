@@ -1,0 +1,81 @@
+//! Tests how much memory a request for one key allocates, from the entrance to the cluster and back.
+//!
+//! Hundreds of requests wait at a time, so what each allocates has left the CPU's cache when it is used again. The counts
+//! include the futures, which are boxed, and the client of the cluster. They leave out hyper and h2.
+
+use axum::body::Body;
+use http_body_util::BodyExt;
+use tokio::runtime::Builder;
+
+use super::*;
+use crate::fake::Fake;
+
+const VALUE: [u8; 100] = [b'v'; 100];
+/// Requests before the count, by which connections, sessions and buffers come to exist.
+const WARM_REQUESTS: usize = 200;
+const COUNTED_REQUESTS: usize = 200;
+
+fn grpc_message(fields: &[u8]) -> Vec<u8> {
+    [&[0][..], &(fields.len() as u32).to_be_bytes(), fields].concat()
+}
+
+/// The allocations of one such request and their bytes, rounded down.
+fn cost(method: &str, path: &str, kind: &str, body: &[u8]) -> (u64, u64) {
+    // Only this thread's allocations count, so the node runs on another one.
+    let elsewhere = Builder::new_current_thread().enable_all().build().unwrap();
+    let fake = elsewhere.block_on(Fake::start());
+    fake.script().value = Some(VALUE.to_vec());
+    let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
+    let node = std::thread::spawn(move || elsewhere.block_on(stopped));
+
+    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
+    let state = runtime.block_on(async { fake.state(|_| {}) });
+    let outbox = Arc::new(ClientOutbox::new(state.settings()));
+    let entrance = Entrance::of_clients(&Arc::new(Guards { state, node: Arc::default(), spans: None }), true, true);
+    let source = Arc::new(RequestSource::default());
+
+    let requests = |count| -> Vec<Request> {
+        let head = || Request::builder().method(method).uri(path).header("content-type", kind);
+        (0..count).map(|_| head().body(Body::from(body.to_vec())).unwrap()).collect()
+    };
+    let answer = |requests: Vec<Request>| {
+        runtime.block_on(async {
+            for request in requests {
+                let mut response = entrance.call(&source, &outbox, request).await.unwrap();
+                assert!(response.status() == 200 && !response.headers().contains_key("grpc-status"), "{response:?}");
+                while response.frame().await.is_some() {}
+            }
+        });
+    };
+
+    answer(requests(WARM_REQUESTS));
+    let counted = requests(COUNTED_REQUESTS);
+    let all = allocation_counter::measure(|| answer(counted));
+
+    drop(stop);
+    _ = node.join().unwrap();
+    (all.count_total / COUNTED_REQUESTS as u64, all.bytes_total / COUNTED_REQUESTS as u64)
+}
+
+#[test]
+fn a_request_for_one_key_allocates_little() {
+    let get = grpc_message(b"\x0a\x03key");
+    let put = grpc_message(&[&b"\x0a\x03key\x12\x64"[..], &VALUE].concat());
+
+    // The bytes have a tenth to spare, because the size of a future depends on the compiler.
+    let cases = [
+        ("GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 22, 2_500),
+        ("PUT", "/kv/key", "text/plain", &VALUE, 22, 2_500),
+        ("POST", "/kv.v1.KVService/Get", "application/grpc", &get, 19, 2_900),
+        ("POST", "/kv.v1.KVService/Put", "application/grpc", &put, 18, 2_500),
+    ];
+
+    let mut excesses = Vec::new();
+    for (method, path, kind, body, count_max, bytes_max) in cases {
+        let (count, bytes) = cost(method, path, kind, body);
+        if count > count_max || bytes > bytes_max {
+            excesses.push(format!("{method} {path}: {count} allocations of {bytes} bytes"));
+        }
+    }
+    assert!(excesses.is_empty(), "{excesses:#?}");
+}

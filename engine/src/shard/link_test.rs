@@ -26,11 +26,12 @@
 use std::collections::BTreeMap;
 
 use ringraft_net::wire::{LinkTest, LinkTestStep, PADDING_BYTES_MAX};
-use ringraft_raft::NodeId;
+use ringraft_raft::{GroupId, NodeId};
 
 use super::port::SpeedPort;
 use super::rules;
 use super::settings::ShardSettings;
+use crate::topology::Topology;
 
 /// A smaller load fits into one packet, so it cannot be why round trips are slow.
 const LOAD_BYTES_MIN: u64 = 1 << 10;
@@ -81,9 +82,18 @@ pub(super) struct LinkTests {
     results: BTreeMap<(NodeId, NodeId), TestResult>,
 }
 
+/// The peers of `node` that a write may have to wait for.
+///
+/// A lost node stays a member when the others have taken its groups. If it counted, three nodes that are left of four would
+/// each need both others for a majority, and the one that is slow would seem no slower than they.
+pub(super) fn voting_peers(topology: &Topology, node: NodeId) -> impl Iterator<Item = NodeId> {
+    let has_vote = |peer: NodeId| (0..topology.groups()).any(|group| topology.replicas(GroupId(group)).contains(&peer));
+    topology.nodes().iter().map(|record| record.id).filter(move |peer| *peer != node && has_vote(*peer))
+}
+
 /// The number of peers that form a majority together with one node.
 pub(super) fn peers_needed(settings: &ShardSettings) -> usize {
-    settings.others().count().div_ceil(2)
+    voting_peers(&settings.topology, settings.node).count().div_ceil(2)
 }
 
 impl LinkTests {
@@ -201,6 +211,14 @@ mod tests {
     fn loaded_ms(idle_ms: u64, took_ms: u64) -> u64 {
         let result = TestResult { tick: 0, padding_bytes: 250_000, took_us: took_ms * 1_000 };
         result.loaded_trip_us(1, idle_ms * 1_000, 2_000_000, 5_000_000) / 1_000
+    }
+
+    #[test]
+    fn a_member_without_groups_is_no_part_of_a_majority() {
+        let addresses = |id: u64| vec![format!("10.0.0.{id}:7000")];
+        let three = Topology::initial((1..=3).map(|id| (NodeId(id), addresses(id))), 4, 1, 3).unwrap();
+        let four = three.add(NodeId(4), &addresses(4), 0).unwrap().unwrap();
+        assert!(voting_peers(&four, NodeId(1)).eq([NodeId(2), NodeId(3)]));
     }
 
     #[test]

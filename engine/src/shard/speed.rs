@@ -16,7 +16,7 @@ use ringraft_net::condition::{Condition, Reason};
 use ringraft_net::wire::{HealthReport, Standing};
 use ringraft_raft::NodeId;
 
-use super::link_test::{LinkTests, peers_needed};
+use super::link_test::{LinkTests, peers_needed, voting_peers};
 use super::port::SpeedPort;
 use super::rules::{self, WriteCost};
 use super::settings::ShardSettings;
@@ -136,7 +136,7 @@ impl Speed {
         // The messages that measure a round trip overtake the entries in a full link's queue, but a new entry cannot.
         let queueing_us = |node| self.link_tests.queueing_us(peers.backlog_bytes(node), shard.settings);
         let trip_us = |node| peers.table.trip_us(node) + queueing_us(node);
-        let mut trips_us: Vec<u64> = shard.settings.others().map(trip_us).collect();
+        let mut trips_us: Vec<u64> = voting_peers(&shard.settings.topology, shard.settings.node).map(trip_us).collect();
         trips_us.sort_unstable();
 
         let needed = peers_needed(shard.settings);

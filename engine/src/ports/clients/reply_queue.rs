@@ -300,7 +300,7 @@ impl ReplyQueue {
         self.parked_bytes
     }
 
-    /// Answers a command that needs no group.
+    /// Answers a command that needs no group. The queue must be taken out, because `Clients` counts its parked bytes.
     pub(crate) fn reply(&mut self, reply: Vec<u8>, out: &mut Vec<u8>) {
         if self.pending.is_empty() {
             out.extend_from_slice(&reply);
@@ -529,9 +529,10 @@ mod tests {
         let mut clients = Clients::new(1, 1 << 20, 1);
         let id = clients.open().expect("space");
         clients.speak_redis(id);
-        let redis = clients.queue(id).expect("it does");
-        let numbers: Vec<_> = (0..3).filter_map(|group| begin(redis, group, Class::Write)).collect();
+        let mut redis = clients.take_queue(id).expect("it does");
+        let numbers: Vec<_> = (0..3).filter_map(|group| begin(&mut redis, group, Class::Write)).collect();
         redis.reply(b"+PONG\r\n".to_vec(), &mut Vec::new());
+        clients.put_queue(id, redis);
         let requester = |position: usize| Requester { connection: id, correlation: numbers[position] };
         assert!(
             clients.answer_redis(requester(1), &OutcomeRef::OutcomeUnknown)

@@ -45,12 +45,22 @@ fn reads_of_several_groups_wait_together_and_see_no_later_write() {
 
 #[test]
 fn replies_that_are_long_or_may_be_do_not_pile_up() {
-    let value = "v".repeat(1_000);
+    // 2 MiB of replies may wait for one round, and a hundred of these are more.
+    let value = "v".repeat(25_000);
     let (mut cluster, mut client) = at_leader(&value);
     assert!(!takes_all(&mut cluster, &mut client, "GET _"));
     client.send(&mut cluster, b"").unwrap();
-    assert_eq!(client.replied(), format!("$1000\r\n{value}\r\n").repeat(100));
+    assert_eq!(client.replied(), format!("$25000\r\n{value}\r\n").repeat(100));
     assert!(!takes_all(&mut cluster, &mut client, "SRANDMEMBER _s -1000"));
+}
+
+#[test]
+fn a_megabyte_of_values_from_several_groups_shares_one_round() {
+    let value = "v".repeat(10_000);
+    let (mut cluster, mut client) = at_leader(&value);
+    assert!(takes_all(&mut cluster, &mut client, "GET _"));
+    client.send(&mut cluster, b"").unwrap();
+    assert_eq!(client.replied(), format!("$10000\r\n{value}\r\n").repeat(100));
 }
 
 #[test]

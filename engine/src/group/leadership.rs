@@ -15,7 +15,7 @@ use ringraft_raft::{GroupId, NodeId, ProgressState, RaftCore, Role, TransferErro
 
 use crate::ports::clients::Requester;
 use crate::ports::peers::Peers;
-use crate::verdict::{Cause, Departure};
+use crate::verdict::{Cause, Counts, Departure};
 
 /// After a failed attempt to hand over, an unfit leader waits this many election timeouts until the next one.
 const UNFIT_PAUSE_ELECTIONS: u32 = 4;
@@ -23,6 +23,10 @@ const UNFIT_PAUSE_ELECTIONS: u32 = 4;
 /// A leader begins at most one handover to a preferred node in this many election timeouts, because a handover that
 /// fails blocks writes for one election timeout.
 const PREFER_PAUSE_ELECTIONS: u32 = 3;
+
+/// A leader whose log takes nothing begins one handover in this many election timeouts. One that fails lasts for the first
+/// of them, and in the other the clients learn that the disk is full.
+const FULL_PAUSE_ELECTIONS: u32 = 2;
 
 /// An operator's transfer may take this many election timeouts.
 const TRANSFER_ELECTIONS: u32 = 2;
@@ -70,6 +74,8 @@ pub(crate) struct Leadership {
     cause: Option<Cause>,
     /// The ticks until being unfit may cause the next handover.
     unfit_pause_ticks: u32,
+    /// The ticks until a log that takes nothing may cause the next handover.
+    full_pause_ticks: u32,
     /// The ticks until this leader follows a preference again.
     prefer_pause_ticks: u32,
     is_pinned: bool,
@@ -87,6 +93,7 @@ impl Leadership {
             leads: false,
             cause: None,
             unfit_pause_ticks: 0,
+            full_pause_ticks: 0,
             prefer_pause_ticks: 0,
             is_pinned: false,
             chosen_ticks: 0,
@@ -98,6 +105,7 @@ impl Leadership {
         self.asked = Vec::new();
         self.cause = None;
         self.unfit_pause_ticks = 0;
+        self.full_pause_ticks = 0;
         self.prefer_pause_ticks = 0;
         self.leads = true;
         self.is_pinned = std::mem::take(&mut self.chosen_ticks) > 0;
@@ -149,6 +157,7 @@ impl Leadership {
     pub(super) fn is_idle(&self, core: &RaftCore) -> bool {
         let pauses = self.unfit_pause_ticks > 0 || (self.prefer_pause_ticks > 0 && core.role() == Role::Leader);
         !pauses
+            && self.full_pause_ticks == 0
             && self.chosen_ticks == 0
             && self.rescue.is_none()
             && self.pending.is_none()
@@ -164,6 +173,7 @@ impl Leadership {
             self.cause = None;
             self.unfit_pause_ticks = self.unfit_pause_ticks.saturating_sub(1);
         }
+        self.full_pause_ticks = self.full_pause_ticks.saturating_sub(1);
         self.prefer_pause_ticks = self.prefer_pause_ticks.saturating_sub(1);
         self.chosen_ticks = self.chosen_ticks.saturating_sub(1);
         if let Some(rescue) = &mut self.rescue {
@@ -223,6 +233,30 @@ impl Leadership {
             }
             Departure::InOrder => self.next_to_ask(fit).is_some_and(|to| self.transfer_after_backlog(to, core)),
         }
+    }
+
+    /// Begins a handover, because this leader's log takes not even a delete. Returns whether one is under way.
+    ///
+    /// A leader whose disk is merely full waits for a successor that is fit to lead. This one serves no write at all, so any
+    /// voter with space is better, also one that is drained, or has only just got its space back.
+    pub(super) fn leave_full_log(&mut self, core: &mut RaftCore, peers: &Peers) -> bool {
+        if core.transfer_target().is_some() {
+            return true;
+        }
+        if self.full_pause_ticks > 0 || self.rescue.is_some() {
+            return false;
+        }
+
+        let group = self.group;
+        let has_space = |node: &NodeId| peers.table.verdict_in(group, *node).counts >= Counts::ForNow;
+        let Some(to) = self.next_to_ask(successors(core, peers).into_iter().filter(has_space)) else { return false };
+        if !self.transfer(to, core) {
+            return false;
+        }
+
+        self.cause = Some(Reason::Full.into());
+        self.full_pause_ticks = FULL_PAUSE_ELECTIONS * core.config().election_ticks_max;
+        true
     }
 
     fn hand_to(&mut self, to: NodeId, cause: Cause, core: &mut RaftCore, peers: &Peers) -> bool {

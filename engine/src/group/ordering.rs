@@ -50,7 +50,7 @@ use super::membership::proof::probe_write;
 use super::replication::EntrySize;
 use super::rules::{self, WriteStage};
 use super::snapshots::receive::Installed;
-use super::writes::Proposal;
+use super::writes::{LogFull, Proposal};
 use crate::background::{Pace, Task};
 use crate::ports::clients::Requester;
 use crate::ports::io::Io;
@@ -217,9 +217,15 @@ impl Group {
             self.replication.core.confirm_reads_by_next_entry();
         }
 
-        let Self { replication, writes, stats, .. } = self;
+        let Self { replication, writes, leadership, stats, .. } = self;
         if let Err(full) = writes.propose(replication, &mut io.append_port(&mut stats.tally)) {
-            writes.refuse_full(full, plan.passes_disk, self.state.position(), &mut io.replies(&mut stats.tally));
+            // During a handover the writes wait, and their clients then go to the next leader.
+            let is_leaving = full == LogFull::DiskFull && leadership.leave_full_log(&mut replication.core, &io.peers);
+            if is_leaving {
+                writes.back_up();
+            } else {
+                writes.refuse_full(full, plan.passes_disk, self.state.position(), &mut io.replies(&mut stats.tally));
+            }
         }
 
         // This comes last, because each proposal makes the core send to all followers again.

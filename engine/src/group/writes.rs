@@ -194,6 +194,11 @@ impl Writes {
         });
     }
 
+    /// Keeps the queued writes, although this round has no entry for them.
+    pub(super) fn back_up(&mut self) {
+        self.is_backed_up = true;
+    }
+
     // Writes end without being applied.
 
     /// Refuses all queued writes because the log has no space, or keeps them all if they had better wait for it.

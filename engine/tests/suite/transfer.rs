@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use crate::cluster::{Cluster, GROUPS, get, group_of, put, value};
 use ringraft_engine::shard::board::NodeBoard;
-use ringraft_net::wire::{AdminRefusal, AdminReply, AdminRequest, Outcome, PROTOCOL_VERSION, TransferWish};
+use ringraft_net::wire::{
+    AdminCommand, AdminRefusal, AdminReply, AdminRequest, Operation, Outcome, PROTOCOL_VERSION, Request, TransferWish,
+};
 use ringraft_raft::NodeId;
 use ringraft_wal::mem::MemDisk;
 
@@ -234,6 +236,33 @@ fn a_leader_whose_disk_is_full_hands_over_to_one_with_space() {
     let next = cluster.leader(group);
     assert!(matches!(cluster.ask(next, &put("a", "space")), Some(Outcome::Done(_))));
     assert_eq!(cluster.ask(next, &get("a")), value("space"));
+}
+
+#[test]
+fn a_leader_whose_log_takes_nothing_hands_over_even_to_a_drained_node() {
+    let (mut cluster, group, leader) = written();
+    for node in (1..=3).filter(|node| *node != leader) {
+        cluster.administrate(node, &AdminCommand::Drain.request());
+        let shard = &mut cluster.nodes[node as usize - 1].shard;
+        shard.exchange(&mut NodeBoard::new(Arc::clone(shard.topology())));
+    }
+    cluster.tick(25);
+    assert_eq!(cluster.leader(group), leader);
+
+    // Writes that add no data go on until the log is used up.
+    cluster.nodes[leader as usize - 1].shard.disk::<MemDisk>().files_max = Some(3);
+    let delete = Operation::Delete { key: [&b"{a}"[..], &[b'x'; 4_000]].concat() };
+    let deletes = Request { operations: vec![delete; 20], ..put("a", "") };
+    let mut count = 0;
+    while let Some(Outcome::Done(_)) = cluster.ask(leader, &deletes) {
+        count += 1;
+        assert!(count < 1_000, "24 MiB are full some time");
+    }
+
+    cluster.tick(2);
+    let next = cluster.leader(group);
+    assert_ne!(next, leader);
+    assert!(matches!(cluster.ask(next, &deletes), Some(Outcome::Done(_))));
 }
 
 #[test]

@@ -92,6 +92,7 @@ use crate::ports::settings::LiveSettings;
 use crate::ports::storage::{FileOwner, Offered, ReadOwner};
 use crate::rounds::RoundEvent;
 use crate::state_machine::StateMachine;
+use crate::verdict::Counts;
 
 /// The settings that a replica starts with.
 #[derive(Clone, Copy, Debug)]
@@ -389,7 +390,7 @@ impl Group {
         }
         self.replication.refused = None;
 
-        if self.stays_behind(append) {
+        if self.stays_behind(append, io) {
             return Ok(());
         }
 
@@ -453,11 +454,18 @@ impl Group {
     /// Whether to ignore `append`, because this replica lacks the memory to apply its log. The new entries would only
     /// fill a log that cannot be compacted. The replica gets a snapshot instead, once its leader has compacted them.
     #[inline]
-    fn stays_behind(&self, append: &Append) -> bool {
+    fn stays_behind(&self, append: &Append, io: &Io) -> bool {
         // A shortage of up to an election timeout changes nothing.
         let has_starved_long =
             refuses_entries(self.state.memory.starved_ticks(), self.core().config().election_ticks_max);
         if !has_starved_long || !self.is_starved() {
+            return false;
+        }
+
+        // The voter that has committed them may have failed since. No later entry then commits before this log has them all.
+        let me = self.core().config().id;
+        let works = |voter| voter != me && io.peers.table.verdict_in(self.id(), voter).counts > Counts::No;
+        if !self.core().membership().has_quorum(works) {
             return false;
         }
 

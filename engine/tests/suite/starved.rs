@@ -92,6 +92,27 @@ fn a_follower_skips_a_log_that_it_cannot_apply_although_nobody_writes() {
 }
 
 #[test]
+fn a_follower_that_has_stayed_behind_takes_the_entries_when_the_other_follower_fails() {
+    let (mut cluster, group) = (Cluster::new(3), group_of("{k}"));
+    let small = restart_outgrown_follower(&mut cluster);
+    run(&mut cluster, &[small], 200);
+    let leader = cluster.leader(group);
+    let delete = |key: &str| Request { operations: vec![Operation::Delete { key: key.into() }], ..Request::default() };
+
+    // The small node misses an entry, and ignores it afterwards, because the group has committed it.
+    cluster.cut = [(leader, small), (small, leader)].into_iter().collect();
+    assert!(matches!(cluster.ask(leader, &delete("{k}0")), Some(Outcome::Done(_))));
+    cluster.cut.clear();
+    run(&mut cluster, &[small], 40);
+    assert!(cluster.status(small, group).last_index < cluster.status(leader, group).commit_index);
+
+    cluster.crash(1 + 2 + 3 - leader - small);
+    let needing = cluster.send(leader, &delete("{k}1"));
+    run(&mut cluster, &[small], 200);
+    assert!(matches!(cluster.answers.replies[&needing].outcome, Outcome::Done(_)));
+}
+
+#[test]
 fn a_leader_waits_for_a_larger_voter_before_it_passes_its_budget() {
     let (mut cluster, group) = (Cluster::new(3), group_of("{k}"));
     write(&mut cluster, false);

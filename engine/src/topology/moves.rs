@@ -135,13 +135,12 @@ impl<'a> Moves<'a> {
 
         let newcomers = layout.placements[group.0 as usize] - voters;
 
-        // The group may have grown since the plan. Its leader keeps no reserve, and may be about to end the move all the
-        // same. So a lack of room counts only where the move holds up a rebuild, and the copy has not begun.
+        // The group may have grown since the plan. A learner keeps its move, because the copy itself may have used its room.
         let outgrown = self.room.outgrown_by(group, self.view.newcomers(group));
-        let holds_up_rebuild = !(voters & lost).is_empty() && outgrown.iter().any(|node| !members.contains(*node));
+        let lacks_room = outgrown.iter().any(|node| !members.contains(*node));
 
         let cannot_end = !(newcomers & hopeless).is_empty()
-            || holds_up_rebuild
+            || lacks_room
             || self.keeps_unsound_voter(group, topology.replicas(group));
 
         // The report comes from the network, and an invalid topology would stop every node.

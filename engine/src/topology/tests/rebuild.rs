@@ -165,29 +165,25 @@ fn a_spare_node_that_is_full_is_named_as_lacking_room() {
     assert_eq!(model.outlook().absences[0].kept_for, Some(Obstacle::NoRoom));
 }
 
-/// Five nodes and a sixth, to which as many groups are on their way as may move at once. They no longer fit there.
+/// Five nodes and a sixth, to which as many groups are on their way as may move at once. They no longer fit there, and
+/// node 1 is lost.
 fn outgrown(placement: Placement, is_copying: bool) -> Model {
     let mut model = settled(5, placement, &[]);
     model.add(6);
     model.is_copying = is_copying;
     assert_eq!(model.begin(), model.moves_max);
     model.set_room(6, 0);
+    model.lose(&[1]);
     model
 }
 
 #[test]
-fn a_move_to_an_outgrown_node_is_taken_back_only_if_it_holds_up_a_rebuild() {
+fn a_move_is_taken_back_if_its_group_has_outgrown_the_new_node() {
     for placement in [Placement::Ring, Placement::Even] {
         let mut model = outgrown(placement, false);
-        assert_eq!(model.take_back(), 0, "{placement:?}: the groups' leaders may be about to end these moves");
-
-        model.lose(&[1]);
-        let with_lost_voter = model.held_up.values().filter(|voters| voters.contains(&NodeId(1))).count();
-        assert!(with_lost_voter > 0, "{placement:?}");
-        assert_eq!(model.take_back(), with_lost_voter, "{placement:?}");
-
+        assert_eq!(model.take_back(), model.moves_max, "{placement:?}");
         model.settle();
-        assert_eq!([model.loads()[0], model.loads()[5]], [0, model.moves_max - with_lost_voter], "{placement:?}");
+        assert_eq!([model.loads()[0], model.loads()[5]], [0, 0], "{placement:?}");
     }
 }
 
@@ -195,7 +191,6 @@ fn a_move_to_an_outgrown_node_is_taken_back_only_if_it_holds_up_a_rebuild() {
 fn a_copy_that_may_not_fit_goes_on_but_delays_no_rebuild() {
     for placement in [Placement::Ring, Placement::Even] {
         let mut model = outgrown(placement, true);
-        model.lose(&[1]);
         let copying = model.held_up.len();
         assert_eq!(model.begin(), model.moves_max, "{placement:?}");
         assert_eq!(model.loads()[5], copying, "{placement:?}");

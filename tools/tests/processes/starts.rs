@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ringraft_tools::local_cluster::{Lifetime, LocalCluster};
 use ringraft_tools::status;
@@ -16,17 +16,31 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 #[test]
 fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
     let (_place, dir) = (place(), temp_dir());
-    let (mut interrupted, mut clusters) = (0, Vec::new());
-    for delay_ms in (1..=12).map(|step| step * 10) {
-        let directory = dir.path().join(delay_ms.to_string());
+    let mut clusters = Vec::new();
+    let mut kill_after = |wait: &dyn Fn(&LocalCluster)| {
+        let directory = dir.path().join(clusters.len().to_string());
         let mut cluster = LocalCluster::create(&directory, binary(), Lifetime::Tied, &shape(1)).expect("it is made");
         cluster.start().expect("it begins");
-        sleep(Duration::from_millis(delay_ms));
+        wait(&cluster);
         cluster.kill(1).expect("it is killed");
+
         let identity = std::fs::read_to_string(cluster.data_directory(1).join("identity.json"));
-        interrupted += u32::from(identity.is_ok_and(|text| text.contains("being_made")));
         clusters.push(cluster);
+        identity.is_ok_and(|text| text.contains("being_made"))
+    };
+    for delay_ms in (1..=12).map(|step| step * 10) {
+        kill_after(&|_| sleep(Duration::from_millis(delay_ms)));
     }
+
+    // On a busy machine, all those kills may come too early. The logs are made right after the identity.
+    let await_identity = |cluster: &LocalCluster| {
+        let (identity, began) = (cluster.data_directory(1).join("identity.json"), Instant::now());
+        while !identity.exists() && began.elapsed() < START_TIMEOUT {
+            sleep(Duration::from_micros(200));
+        }
+    };
+    assert!((0..20).any(|_| kill_after(&await_identity)), "no kill met the making of the logs");
+
     // Only the second starts overlap: they would delay the first ones, which the kills must meet.
     for some in clusters.chunks_mut(3) {
         some.iter_mut().for_each(|cluster| cluster.start().expect("it begins again"));
@@ -36,7 +50,6 @@ fn a_node_that_is_killed_while_it_is_made_is_made_by_the_next_start() {
             cluster.kill(1).expect("it runs");
         }
     }
-    assert!(interrupted > 0, "no kill met the making of the logs");
 }
 
 #[test]

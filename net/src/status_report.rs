@@ -302,8 +302,9 @@ pub struct ReplicaReport {
     pub membership_index: u64,
     /// The members that the group should have, as far as this replica knows.
     pub target: Option<TargetReport>,
-    /// On a leader that has a target: `settled`, `committing`, `catching_up`, `handing_over`, `joint`, or `outdated` while this
-    /// node does not know the newest topology that the group has acted on; else `idle`.
+    /// On a leader that has a target: `settled`, `committing`, `catching_up`, `handing_over`, `joint`, `no_room`, `paused`
+    /// while its move may be taken back, or `outdated` while this node does not know the newest topology that the group has
+    /// acted on; else `idle`.
     pub change: String,
     /// On a leader: the other members.
     pub followers: Vec<FollowerReport>,

@@ -9,14 +9,15 @@
 //!
 //! That is format 1. A topology with `"next_shards":2` or `"zones":{"1":"rack-a"}` at its end has format 2, which only
 //! nodes of protocol 8 read. One in which a group has more replicas than the factor has format 3, which needs
-//! protocol 11. One with `"drained":[2]` at its end, or with more than five voters of group 0, has format 4.
+//! protocol 11. One with `"drained":[2]` or `"paused":[7]` at its end, or with more than five voters of group 0, has
+//! format 4.
 //!
 //! Invariants: the encoding is canonical, as compare-and-set requires. A decoded topology is valid. Unknown fields are
 //! refused rather than ignored, because the next change would lose them.
 
 use std::collections::BTreeMap;
 
-use ringraft_raft::NodeId;
+use ringraft_raft::{GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::{BYTES_MAX, CONTROL_GROUP, CONTROL_VOTERS, NodeRecord, NodeState, Topology, TopologyError};
@@ -55,6 +56,8 @@ struct Document {
     zones: BTreeMap<u64, String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     drained: Vec<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    paused: Vec<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -91,7 +94,7 @@ impl Topology {
 
     /// The lowest format that can hold this topology.
     pub(crate) fn format(&self) -> u32 {
-        if !self.drained.is_empty() || self.replicas(CONTROL_GROUP).len() > CONTROL_VOTERS {
+        if !self.drained.is_empty() || !self.paused.is_empty() || self.replicas(CONTROL_GROUP).len() > CONTROL_VOTERS {
             return 4;
         }
         if self.largest_placement() > self.replication_factor as usize {
@@ -118,6 +121,7 @@ impl Topology {
             next_shards: self.next_shards,
             zones: self.zones.iter().map(|(node, zone)| (node.0, zone.clone())).collect(),
             drained: self.drained.iter().map(|node| node.0).collect(),
+            paused: self.paused.iter().map(|group| group.0).collect(),
         };
         serde_json::to_vec(&document).expect("numbers, lists and strings are always JSON")
     }
@@ -147,6 +151,7 @@ impl Topology {
             next_shards: document.next_shards,
             zones: document.zones.into_iter().map(|(node, zone)| (NodeId(node), zone)).collect(),
             drained: document.drained.into_iter().map(NodeId).collect(),
+            paused: document.paused.into_iter().map(GroupId).collect(),
         };
         topology.validate()?;
         if topology.format() != head.format {

@@ -128,6 +128,8 @@ pub struct Topology {
     zones: BTreeMap<NodeId, String>,
     /// The nodes that have last reported that they are drained, sorted. A node that is down cannot say so itself.
     drained: Vec<NodeId>,
+    /// The groups that must keep their present members, sorted. Their moves may be taken back; see `moves.rs`.
+    paused: Vec<GroupId>,
 }
 
 impl Topology {
@@ -164,6 +166,7 @@ impl Topology {
             next_shards: None,
             zones: BTreeMap::new(),
             drained: Vec::new(),
+            paused: Vec::new(),
         };
         topology.validate_settings(groups as usize)?;
         topology.validate_nodes()?;
@@ -211,6 +214,12 @@ impl Topology {
     #[must_use]
     pub fn is_drained(&self, node: NodeId) -> bool {
         self.drained.contains(&node)
+    }
+
+    /// Whether the group must keep its present members, whatever its target is.
+    #[must_use]
+    pub fn is_paused(&self, group: GroupId) -> bool {
+        self.paused.contains(&group)
     }
 
     /// The nodes, sorted by id.

@@ -9,10 +9,15 @@
 //! A move that stays stuck is *taken back*: the group's present voters become its target. The next plan then begins from
 //! there, with the nodes that work by then.
 //!
+//! The report that names those voters may be a second old, and the group may have ended its move since. To send it back
+//! then could cost it a voter, or its safety from zones. So the group is first *paused*: its leader changes no members.
+//! Only its report on that topology decides whether the move is taken back or goes on.
+//!
 //! ```text
-//!   voters 1 2 3, target 1 2 4 ── node 4 dies ──> target 1 2 3 ── the next plan ──> target 1 2 5
+//!   voters 1 2 3, target 1 2 4 ── node 4 dies ──> paused ── voters 1 2 3 ──> target 1 2 3 ── next plan ──> target 1 2 5
 //! ```
 //! Invariants:
+//! - A move is taken back only to voters that the group still has.
 //! - A moving group gets a new target only if its move is taken back, to release a leaving node, or because the
 //!   replication factor was lowered.
 //! - No move begins that would be taken back while the nodes stay as they are.
@@ -28,6 +33,7 @@ use super::node_set::NodeSet;
 use super::planner::Planner;
 use super::reports::ControllerView;
 use super::room::Room;
+use super::valid::PAUSED_MAX;
 use super::{CONTROL_GROUP, PlacementRules, Topology};
 use crate::rules;
 
@@ -76,13 +82,7 @@ impl<'a> Moves<'a> {
     /// does a move that may never end.
     pub(super) fn begin(&self, next: &mut Topology, moves_max: usize) {
         let view = self.view;
-        let mut takes_back = false;
-        for group in view.groups() {
-            if let Some(voters) = self.way_back(group) {
-                next.placements[group.0 as usize] = voters;
-                takes_back = true;
-            }
-        }
+        let takes_back = self.take_back(next);
 
         let counted = self.moving().filter(|group| !self.is_stuck(*group) && !self.may_not_fit(*group));
         let mut moves_left = moves_max.saturating_sub(counted.count());
@@ -116,10 +116,38 @@ impl<'a> Moves<'a> {
         }
     }
 
+    /// Pauses the groups whose move cannot end, and takes back the moves of those that were paused. Returns whether there
+    /// is any such group.
+    fn take_back(&self, next: &mut Topology) -> bool {
+        let view = self.view;
+
+        // A pause ends with the group's report, also if the move has ended or can go on.
+        next.paused.retain(|group| view.report(*group).is_none());
+
+        let mut is_any = false;
+        for group in view.groups() {
+            let Some(voters) = self.way_back(group) else { continue };
+            is_any = true;
+
+            if view.topology.is_paused(group) {
+                next.placements[group.0 as usize] = voters;
+            } else if next.paused.len() < PAUSED_MAX {
+                next.paused.push(group);
+            }
+        }
+        next.paused.sort_unstable();
+        is_any
+    }
+
     /// The present voters of a group whose move must be taken back.
     fn way_back(&self, group: GroupId) -> Option<Vec<NodeId>> {
         let layout = &self.layout;
         let topology = layout.topology;
+
+        // An older node cannot read a topology with a pause, so the move waits for the end of the upgrade.
+        if self.placing.has_older_member {
+            return None;
+        }
 
         // A joint configuration ends by itself, or not at all.
         let members = &self.view.report(group)?.membership;

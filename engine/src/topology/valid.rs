@@ -37,6 +37,9 @@ pub const REMOVED_MAX: usize = 4_096;
 /// Longest text of a topology.
 pub const BYTES_MAX: usize = 1 << 20;
 
+/// The most groups that are paused at once. Their list fits into `HEAD_BYTES`.
+pub(super) const PAUSED_MAX: usize = 32;
+
 /// The highest valid epoch. Epochs grow by one, so a higher one cannot be genuine.
 const EPOCH_MAX: u64 = 1 << 62;
 
@@ -125,6 +128,10 @@ impl Topology {
         })?;
         demand(is_ascending(&self.drained) && self.drained.iter().all(|node| self.node(*node).is_some()), || {
             String::from("the drained nodes are not ascending, or one of them does not exist")
+        })?;
+        bound("paused groups", self.paused.len() as u64, 0, PAUSED_MAX as u64)?;
+        demand(is_ascending(&self.paused) && self.paused.iter().all(|group| group.0 < self.groups()), || {
+            String::from("the paused groups are not ascending, or one of them does not exist")
         })?;
         for (group, replicas) in (0..).map(GroupId).zip(&self.placements) {
             self.validate_placement(group, replicas)?;

@@ -8,7 +8,7 @@ use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::shard::replicas::ReplicaError;
 use ringraft_engine::shard::startup::RestoreError;
-use ringraft_engine::shard::{ConfigurationError, Shard};
+use ringraft_engine::shard::{ConfigurationError, Shard, Target};
 use ringraft_engine::snapshot::ChunkBytes;
 use ringraft_net::wire::{self, AdminRequest, OperationResult, Outcome, PROTOCOL_VERSION, PeerBody, PeerMessage};
 use ringraft_raft::{EntryId, NodeId};
@@ -115,6 +115,26 @@ fn a_group_grows_from_one_to_three_to_five_while_it_is_written_to() {
     }
     write(&mut cluster, 100..120);
     check(&mut cluster, 0..120);
+}
+
+#[test]
+fn a_paused_group_keeps_its_members_also_under_a_leader_that_has_missed_the_pause() {
+    let mut cluster = Cluster::founded(3, 2, SnapshotSettings::default());
+    write(&mut cluster, 0..10);
+    let target = Target::new([1, 2, 3].map(NodeId).to_vec(), Vec::new()).expect("a target");
+
+    for (epoch, is_paused, stage) in [(3, true, "paused"), (2, false, "outdated")] {
+        cluster.targets.insert(group(), target.clone().of_epoch(epoch).paused(is_paused));
+        cluster.tick(50);
+        let leader = cluster.leader(group());
+        let status = cluster.status(leader, group());
+        assert_eq!((status.change.as_str(), status.voters), (stage, vec![1, 2]));
+        elect(&mut cluster, 3 - leader);
+    }
+
+    cluster.targets.insert(group(), target.of_epoch(4));
+    cluster.settle_members(group());
+    check(&mut cluster, 0..10);
 }
 
 #[test]

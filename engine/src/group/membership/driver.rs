@@ -12,6 +12,7 @@
 //! - One change is in progress at a time.
 //! - No leader acts on an older topology than an earlier leader did. The log records the epoch, because the controller
 //!   lets a node go as soon as the group has acted on a topology without it.
+//! - Once the log records an epoch in which the group is paused, no leader changes its members before a later epoch.
 
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{GroupId, Membership, NodeId, RaftCore, Role};
@@ -43,6 +44,8 @@ enum ChangeStage {
     Outdated,
     /// A configuration is not committed yet, or an earlier entry is not applied yet.
     Committing,
+    /// The controller is deciding whether to take the move back.
+    Paused,
     /// A new voter has no space for the group.
     NoSpace,
     CatchingUp,
@@ -111,6 +114,7 @@ impl MembershipDriver {
             ChangeStage::Settled => "settled",
             ChangeStage::Outdated => "outdated",
             ChangeStage::Committing => "committing",
+            ChangeStage::Paused => "paused",
             ChangeStage::NoSpace => "no_room",
             ChangeStage::CatchingUp => "catching_up",
             ChangeStage::HandingOver => "handing_over",
@@ -153,6 +157,7 @@ impl MembershipDriver {
                 Some(logged) if logged < target.epoch() => {
                     (ChangeStage::Committing, Some(MembershipAction::LogEpoch(target.epoch())))
                 }
+                Some(_) if target.is_paused() => (ChangeStage::Paused, None),
                 Some(_) if let Some(node) = without_space(target, core.membership(), state, peers) => {
                     (ChangeStage::NoSpace, Some(MembershipAction::AwaitSpace(node)))
                 }

@@ -32,6 +32,8 @@ pub struct Target {
     voters_max: usize,
     /// The nodes that are leaving the cluster.
     leaving: Vec<NodeId>,
+    /// The group must keep its present members, because the controller may make them its target.
+    is_paused: bool,
 }
 
 /// The reason why a target is invalid.
@@ -63,7 +65,14 @@ impl Target {
         if voters.len().max(learners.len()) > TARGET_NODES_MAX {
             return Err(TargetError::TooMany);
         }
-        Ok(Self { epoch: FIRST_EPOCH, voters, learners, voters_max: TARGET_NODES_MAX, leaving: Vec::new() })
+        Ok(Self {
+            epoch: FIRST_EPOCH,
+            voters,
+            learners,
+            voters_max: TARGET_NODES_MAX,
+            leaving: Vec::new(),
+            is_paused: false,
+        })
     }
 
     /// Sets the epoch of the topology that the target comes from. The default is the first epoch.
@@ -80,6 +89,16 @@ impl Target {
     /// Sets the nodes that are leaving in that topology.
     pub(crate) fn releasing(self, leaving: Vec<NodeId>) -> Self {
         Self { leaving, ..self }
+    }
+
+    /// Sets whether the group is paused in that topology.
+    #[must_use]
+    pub fn paused(self, is_paused: bool) -> Self {
+        Self { is_paused, ..self }
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused
     }
 
     /// The epoch of the topology that the target comes from.

@@ -116,7 +116,7 @@ impl Replicas {
             }
             if let Ok(target) = Target::new(voters.to_vec(), topology.learners(group)) {
                 let target = target.of_epoch(topology.epoch()).of_factor(topology.voters_max(group));
-                shard.groups.set_target(group, target.releasing(leaving.clone()));
+                shard.groups.set_target(group, target.releasing(leaving.clone()).paused(topology.is_paused(group)));
             }
         }
     }

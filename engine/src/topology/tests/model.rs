@@ -159,9 +159,13 @@ impl Model {
         moved.len()
     }
 
-    /// Follows one plan, and ends the held-up moves that it takes back. Returns their number.
+    /// Follows one plan, and one more if that pauses groups. Ends the held-up moves that they take back, and returns their
+    /// number.
     pub(super) fn take_back(&mut self) -> usize {
         self.change(self.next());
+        if !self.topology.paused.is_empty() {
+            self.change(self.next());
+        }
         let before = self.held_up.len();
         self.held_up.retain(|group, voters| self.topology.replicas(*group) != voters);
         before - self.held_up.len()

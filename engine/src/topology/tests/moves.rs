@@ -5,7 +5,8 @@ use ringraft_raft::{GroupId, NodeId};
 
 use super::model::{Model, REBUILD_AFTER_S};
 use super::{addresses, ids};
-use crate::topology::{CONTROL_GROUP, NodeState, Placement};
+use crate::topology::valid::PAUSED_MAX;
+use crate::topology::{CONTROL_GROUP, NodeState, Placement, PlanBounds, Topology, plan};
 
 /// The groups that move, wait and are held back.
 fn counts(model: &Model) -> [u32; 3] {
@@ -90,6 +91,82 @@ fn moves_to_a_node_that_stays_dead_are_taken_back_and_planned_again() {
         model.settle();
         assert!(model.topology.placements.iter().all(|replicas| replicas.len() == 5), "{placement:?}");
     }
+}
+
+/// Four moves to node 4 have begun, and that node has not been heard of for a while.
+fn moving_to_a_silent_node() -> Model {
+    let mut model = growing();
+    model.is_copying = true;
+    model.begin();
+    model.dead.push(NodeId(4));
+    model.pass(10);
+    model
+}
+
+#[test]
+fn a_move_that_has_ended_before_its_pause_is_not_taken_back() {
+    let mut model = moving_to_a_silent_node();
+    let targets = model.topology.placements.clone();
+    model.change(model.next());
+    assert!(model.topology.paused.iter().eq(model.held_up.keys()));
+    assert_eq!(model.topology.placements, targets);
+
+    model.held_up.clear();
+    model.settle();
+    assert_eq!((model.topology.placements, model.topology.paused), (targets, Vec::new()));
+}
+
+#[test]
+fn a_group_stays_paused_until_it_reports_on_the_topology_with_the_pause() {
+    let mut model = moving_to_a_silent_node();
+    let earlier = model.reports();
+    model.change(model.next());
+
+    let bounds = PlanBounds { moves_max: 4, transfers_max: 0 };
+    assert_eq!(plan(&model.topology, &earlier, &model.alive(), bounds).next, None);
+    assert_eq!(model.take_back(), 4);
+    assert_eq!(model.topology.paused, []);
+}
+
+#[test]
+fn a_paused_move_goes_on_if_its_node_returns() {
+    let mut model = moving_to_a_silent_node();
+    model.change(model.next());
+    model.dead.clear();
+    model.pass(1);
+    assert_eq!((model.take_back(), model.topology.paused), (0, Vec::new()));
+}
+
+#[test]
+fn many_moves_are_taken_back_in_turns() {
+    let mut model = Model { moves_max: 999, ..Model::new(3, 201, 4, 3) };
+    model.add(4);
+    let begun = model.begin();
+    assert!(begun > 4 * PAUSED_MAX);
+
+    model.dead.push(NodeId(4));
+    model.pass(10);
+    for _ in 0..begun.div_ceil(PAUSED_MAX) {
+        model.take_back();
+    }
+    assert!(model.held_up.is_empty());
+}
+
+#[test]
+fn a_pause_needs_format_4_and_waits_for_older_members() {
+    let mut model = moving_to_a_silent_node();
+    let paused = model.next().unwrap();
+    let text = String::from_utf8(paused.encode()).unwrap();
+    assert!(text.starts_with(r#"{"format":4,"#) && text.contains(r#","paused":["#), "{text}");
+    assert_eq!(Topology::decode(text.as_bytes()), Ok(paused));
+    assert!(Topology::decode(text.replace("]}", ",25]}").as_bytes()).is_err(), "there is no group 25");
+
+    model.placing.has_older_member = true;
+    assert_eq!(model.next(), None);
+
+    // The removal of that node still releases the groups.
+    model.remove(4);
+    assert_eq!((model.take_back(), model.topology.format()), (4, 1));
 }
 
 #[test]

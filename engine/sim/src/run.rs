@@ -236,8 +236,9 @@ fn end_of_calls(world: &mut World) -> Checked {
     let timeout_us = world.plan.load.request_timeout_us + 2_000_000;
     let until_us = world.now_us() + timeout_us;
     while world.clients.iter().any(|client| !client.open.is_empty()) {
-        if world.now_us() >= until_us {
-            let open: Vec<usize> = world.clients.iter().flat_map(|client| client.open.values().copied()).collect();
+        // A probe may take longer than the calls of the load.
+        let open: Vec<usize> = world.clients.iter().flat_map(|client| client.overdue(world.now_us())).collect();
+        if world.now_us() >= until_us && !open.is_empty() {
             return Err(Violation::new("every call ends", format!("still open after their deadlines: calls {open:?}")));
         }
         world.run_until(world.now_us() + STEP_US)?;

@@ -35,10 +35,18 @@ pub(crate) struct SimClient {
     tick_at_us: u64,
     /// The history index of each pending call, by tag.
     pub(crate) open: BTreeMap<u64, usize>,
+    /// By tag: the deadlines of the pending calls that were given one of their own, as probes are.
+    pub(crate) deadlines_us: BTreeMap<u64, u64>,
     pub(crate) generator: RequestGenerator,
 }
 
 impl SimClient {
+    /// The pending calls, without those whose own deadline is still to come.
+    pub(crate) fn overdue(&self, now_us: u64) -> impl Iterator<Item = usize> {
+        let is_overdue = move |tag| self.deadlines_us.get(tag).is_none_or(|deadline_us| *deadline_us < now_us);
+        self.open.iter().filter(move |(tag, _)| is_overdue(*tag)).map(|(_, call)| *call)
+    }
+
     pub(crate) fn new(plan: &RunPlan, client: usize) -> Self {
         Self {
             core: new_core(plan, client, 0),
@@ -47,6 +55,7 @@ impl SimClient {
             connections: BTreeMap::new(),
             tick_at_us: u64::MAX,
             open: BTreeMap::new(),
+            deadlines_us: BTreeMap::new(),
             generator: RequestGenerator::new(plan, client),
         }
     }
@@ -212,7 +221,9 @@ impl World {
         let submission = Submission { tag, operations: &borrowed, consistency, max_staleness_ms, deadline_us };
         match self.clients[client].core.submit(&submission, now_us) {
             Ok(()) => {
-                self.clients[client].open.insert(tag, (tag & !COMMAND) as usize);
+                let sim_client = &mut self.clients[client];
+                sim_client.open.insert(tag, (tag & !COMMAND) as usize);
+                sim_client.deadlines_us.extend(deadline_us.map(|deadline_us| (tag, deadline_us)));
                 if max_staleness_ms > 0 {
                     self.bounded.push((tag as usize, max_staleness_ms));
                 }
@@ -283,6 +294,7 @@ impl World {
                 let text = format!("client {client}: a call ended twice or was never made: tag {tag}, {outcome:?}");
                 return Err(Violation::new("every call ends once", text));
             };
+            sim_client.deadlines_us.remove(&tag);
             let is_command = tag & COMMAND != 0;
             let calls = if is_command { &mut self.commands.calls } else { &mut self.history.calls };
             let call = &mut calls[call];
@@ -324,6 +336,7 @@ impl World {
         sim_client.generation += 1;
         sim_client.core = new_core(&self.plan, client, sim_client.generation);
         sim_client.open.clear();
+        sim_client.deadlines_us.clear();
         sim_client.tick_at_us = u64::MAX;
         sim_client.links.clear();
         let links: Vec<LinkId> = std::mem::take(&mut sim_client.connections).into_keys().collect();

@@ -1,8 +1,11 @@
 //! Snapshots in a cluster of in-memory disks: they are taken during writes, bound the log, and serve lagging followers
 //! and restarts.
 
+use std::sync::Arc;
+
 use crate::cluster::{Cluster, get, group_of, put, settings, value, wal_config, with};
 use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::snapshot::{ChunkBytes, load_group, load_newest};
 use ringraft_net::wire::{AdminReply, AdminRequest, OperationResult, Outcome, SnapshotPiece, begin_snapshot_piece};
 use ringraft_wal::mem::MemDisk;
@@ -54,6 +57,34 @@ fn same_state(cluster: &mut Cluster, nodes: u64) {
     for status in &all {
         assert_eq!((status.last_applied, &status.state_hash), (all[0].last_applied, &all[0].state_hash));
     }
+}
+
+#[test]
+fn a_crowded_disk_takes_no_snapshot_from_a_leader_before_the_first_tick() {
+    let mut cluster = Cluster::with(3, eager());
+    let group = group_of("{k}");
+    write(&mut cluster, 0, 300);
+    let leader = cluster.leader(group);
+    let follower = leader % 3 + 1;
+    let slot = follower as usize - 1;
+    cluster.crash(follower);
+    write(&mut cluster, 300, 600);
+
+    cluster.restart(follower);
+    let files = |cluster: &mut Cluster| -> Vec<_> {
+        cluster.nodes[slot].shard.disk::<MemDisk>().snapshots().keys().copied().collect()
+    };
+    let before = files(&mut cluster);
+    assert!(before.iter().filter(|name| name.group == group).count() > 1, "{before:?}");
+    let mut board = NodeBoard::new(Arc::clone(cluster.nodes[slot].shard.topology()));
+    board.resources_mut().volume_bytes = vec![64 << 10];
+    cluster.nodes[slot].shard.exchange(&mut board);
+
+    for _ in 0..8 {
+        cluster.nodes[leader as usize - 1].shard.tick();
+        cluster.settle();
+    }
+    assert_eq!(files(&mut cluster), before, "the older one must go first");
 }
 
 #[test]

@@ -47,6 +47,10 @@ impl ShardResources {
     pub(super) fn enforce(&mut self, pressure: &Pressure, speed: &Speed, board: &NodeBoard, shard: &mut ShardPort<'_>) {
         self.health.set_capacity(pressure, speed, &mut shard.for_health());
         self.shrinking.limit_log(&self.health.sizes, shard);
+
+        // A leader may offer a snapshot before the next tick, and so before the first one.
+        shrinking::note_crowding(&self.health.sizes, shard);
+
         starved::tick(&self.health, self.defragmenter.is_urgent(), board.saved.budget_bytes, shard);
     }
 
@@ -55,11 +59,6 @@ impl ShardResources {
         shrinking::drop_indexes(shard);
         self.defragmenter.tick(&self.health.node, shard);
         self.shrinking.tick(&self.health, shard);
-    }
-
-    /// After the groups' tick: checks again whether the next snapshot has space, because a snapshot may have begun.
-    pub(super) fn end_tick(&self, shard: &mut ShardPort<'_>) {
-        shrinking::note_crowding(&self.health.sizes, shard);
     }
 
     /// Once a second: warns the operator of shortages, and sends the health report and the state sizes to the peers.

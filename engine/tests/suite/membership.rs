@@ -118,23 +118,44 @@ fn a_group_grows_from_one_to_three_to_five_while_it_is_written_to() {
 }
 
 #[test]
-fn a_paused_group_keeps_its_members_also_under_a_leader_that_has_missed_the_pause() {
-    let mut cluster = Cluster::founded(3, 2, SnapshotSettings::default());
+fn a_replica_that_is_made_again_is_no_repair_after_a_restart() {
+    let mut cluster = Cluster::new(3);
     write(&mut cluster, 0..10);
-    let target = Target::new([1, 2, 3].map(NodeId).to_vec(), Vec::new()).expect("a target");
-
-    for (epoch, is_paused, stage) in [(3, true, "paused"), (2, false, "outdated")] {
-        cluster.targets.insert(group(), target.clone().of_epoch(epoch).paused(is_paused));
-        cluster.tick(50);
-        let leader = cluster.leader(group());
-        let status = cluster.status(leader, group());
-        assert_eq!((status.change.as_str(), status.voters), (stage, vec![1, 2]));
-        elect(&mut cluster, 3 - leader);
-    }
-
-    cluster.targets.insert(group(), target.of_epoch(4));
+    cluster.retarget(group(), &[1, 2], &[]);
     cluster.settle_members(group());
-    check(&mut cluster, 0..10);
+    cluster.tick(5);
+    cluster.nodes[2].shard.create_replica(group()).expect("it is made");
+    cluster.settle();
+
+    cluster.restart(3);
+    assert_eq!(holders(&cluster), [1, 2, 3]);
+    assert!(cluster.nodes[2].shard.repair_status().is_none());
+}
+
+#[test]
+fn a_paused_group_keeps_its_members_also_under_a_leader_that_has_missed_the_pause() {
+    // Group 0 has the topology itself. The others record its epoch.
+    let group = 1;
+    let mut cluster = Cluster::founded(3, 2, SnapshotSettings::default());
+    let target = Target::new([1, 2, 3].map(NodeId).to_vec(), Vec::new()).expect("a target");
+    let first = cluster.leader(group);
+    let stage = |cluster: &Cluster, node| {
+        let status = cluster.status(node, group);
+        assert_eq!((status.voters, status.learners), (vec![1, 2], Vec::new()));
+        status.change
+    };
+
+    cluster.targets.insert(group, target.clone().of_epoch(3).paused(true));
+    cluster.tick(50);
+    assert_eq!(stage(&cluster, first), "paused");
+
+    cluster.administrate(first, &AdminRequest::Transfer { group, to: 3 - first });
+    cluster.targets.insert(group, target.clone().of_epoch(2));
+    cluster.tick(50);
+    assert_eq!(stage(&cluster, 3 - first), "outdated");
+
+    cluster.targets.insert(group, target.of_epoch(4));
+    cluster.settle_members(group);
 }
 
 #[test]

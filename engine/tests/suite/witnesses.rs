@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ringraft_engine::ports::promise_record::PromiseRecord;
 use ringraft_engine::ports::settings::SnapshotSettings;
+use ringraft_engine::shard::RepairStep;
 use ringraft_engine::shard::board::{NodeBoard, Save};
 use ringraft_net::wire::{Consistency, LogPosition, PROTOCOL_VERSION, Request, Testimony};
 use ringraft_raft::NodeId;
@@ -135,6 +136,29 @@ fn an_older_copy_knows_that_it_is_one_after_a_restart_without_its_witness() {
     cluster.crash(leader);
     cluster.restart(follower);
     assert!(is_asking(&cluster, follower));
+}
+
+#[test]
+fn an_older_copy_that_restarts_before_it_has_caught_up_is_still_in_repair() {
+    let (mut cluster, [follower, leader, third]) = with_a_restarted_follower();
+    let slot = follower as usize - 1;
+    assert!(cluster.ask(leader, &put("key", "value")).is_some());
+    let remembered = position(&cluster, follower, 1);
+    link(&mut cluster, follower, leader, remembered);
+    link(&mut cluster, follower, third, None);
+    cluster.tick(TIMEOUT_TICKS);
+    assert_eq!(cluster.nodes[slot].shard.repair_step(), Some(RepairStep::ReplaceLog));
+    cluster.nodes[slot].shard.advance_repair();
+
+    // It cannot lead, and votes for no log without that put. So it must not count as a sound node.
+    cluster.restart(follower);
+    let stage = |cluster: &Cluster| cluster.nodes[slot].shard.repair_status().map(|repair| repair.stage);
+    assert_eq!(stage(&cluster).as_deref(), Some("filling"));
+
+    cluster.tick(4 * TIMEOUT_TICKS);
+    assert_eq!(cluster.nodes[slot].shard.repair_step(), Some(RepairStep::DiscardDamaged));
+    cluster.restart(follower);
+    assert_eq!(stage(&cluster), None);
 }
 
 #[test]

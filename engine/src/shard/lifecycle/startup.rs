@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use ringraft_raft::RaftCore;
 use ringraft_wal::{Disk, LOST, Recovered, RecoveredGroup, ValidConfig as ValidWalConfig, Wal};
 
 pub use super::replica_start::RestoreError;
@@ -48,7 +49,16 @@ impl Shard {
         // A spare file could take the space of the next snapshot: the first exchange sets the limit.
         let wal = Wal::without_new_files(wal_config, recovered);
         let lost = groups.ids().filter(|group| wal.beginning(group.0) == Some(LOST)).collect();
-        let repair = Repair::begin(lost, false, settings.incarnation);
+        let mut repair = Repair::begin(lost, false, settings.incarnation);
+
+        // The repair of an older copy leaves no damaged log behind. Only its bounds show that it has not ended. A replica
+        // that was dropped and made again has such a bound too, but no vote until it has caught up.
+        let is_short =
+            |core: &RaftCore| core.last() < core.votes_withheld_until() && core.membership().is_voter(settings.node);
+        if groups.iter().any(|group| is_short(group.core())) {
+            repair.resume(true);
+        }
+
         let mut shard = Self { repair, ..Self::new(settings, groups, wal, disk) };
         shard.replicas.note_leftovers(files.into_iter(), &shard.groups);
         shard.scrub.is_urgent = has_skipped;
@@ -76,7 +86,7 @@ impl Shard {
 
     /// Notifies a shard that has just started that the host still keeps a damaged log of it.
     pub fn resume_repair(&mut self) {
-        self.repair.resume();
+        self.repair.resume(false);
     }
 
     /// What the host must do for the repair. It asks after every tick.

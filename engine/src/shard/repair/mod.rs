@@ -142,8 +142,12 @@ impl Repair {
     }
 
     /// Goes on with a repair that began before this start.
-    pub(super) fn resume(&mut self) {
-        self.stage.get_or_insert(Stage::Filling);
+    pub(super) fn resume(&mut self, is_of_older_copy: bool) {
+        // A shard that asks again comes to the filling by itself.
+        if !matches!(self.stage, Some(Stage::Asking { .. })) {
+            self.stage = Some(Stage::Filling);
+            self.is_of_older_copy = is_of_older_copy;
+        }
     }
 
     /// Whether no group is lost, so that the shard knows all votes and acknowledgements that it may have given.

@@ -464,7 +464,9 @@ impl Group {
 
         // The voter that has committed them may have failed since. No later entry then commits before this log has them all.
         let me = self.core().config().id;
-        let works = |voter| voter != me && io.peers.table.verdict_in(self.id(), voter).counts > Counts::No;
+        let table = &io.peers.table;
+        let acknowledges = |voter| table.verdict_in(self.id(), voter).counts > Counts::No && !table.lacks_log(voter);
+        let works = |voter| voter != me && acknowledges(voter);
         if !self.core().membership().has_quorum(works) {
             return false;
         }

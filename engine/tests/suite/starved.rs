@@ -11,7 +11,7 @@ use std::sync::Arc;
 use ringraft_engine::ports::settings::SnapshotSettings;
 use ringraft_engine::shard::board::NodeBoard;
 use ringraft_engine::topology::Topology;
-use ringraft_net::wire::{AdminRequest, Operation, Outcome, Request};
+use ringraft_net::wire::{AdminRequest, LogPosition, Operation, Outcome, Request, Testimony};
 use ringraft_raft::NodeId;
 
 use crate::cluster::{Cluster, group_of, put, settings};
@@ -93,6 +93,22 @@ fn a_follower_skips_a_log_that_it_cannot_apply_although_nobody_writes() {
 
 #[test]
 fn a_follower_that_has_stayed_behind_takes_the_entries_when_the_other_follower_fails() {
+    a_starved_follower_makes_the_majority_after(|cluster, other, _| cluster.crash(other));
+}
+
+#[test]
+fn a_follower_that_has_stayed_behind_takes_the_entries_when_the_other_follower_lacks_its_log() {
+    a_starved_follower_makes_the_majority_after(|cluster, other, leader| {
+        cluster.restart(other);
+        let remembered = Some(LogPosition { generation: 1, sequence: 1 << 40 });
+        let shard = &mut cluster.nodes[other as usize - 1].shard;
+        shard.peer_testifies(NodeId(leader), &Testimony { remembered, ..Testimony::default() }, None);
+        assert!(shard.repair_status().is_some());
+    });
+}
+
+/// `fail` gets the other follower and the leader.
+fn a_starved_follower_makes_the_majority_after(fail: impl Fn(&mut Cluster, u64, u64)) {
     let (mut cluster, group) = (Cluster::new(3), group_of("{k}"));
     let small = restart_outgrown_follower(&mut cluster);
     run(&mut cluster, &[small], 200);
@@ -106,7 +122,7 @@ fn a_follower_that_has_stayed_behind_takes_the_entries_when_the_other_follower_f
     run(&mut cluster, &[small], 40);
     assert!(cluster.status(small, group).last_index < cluster.status(leader, group).commit_index);
 
-    cluster.crash(1 + 2 + 3 - leader - small);
+    fail(&mut cluster, 1 + 2 + 3 - leader - small, leader);
     let needing = cluster.send(leader, &delete("{k}1"));
     run(&mut cluster, &[small], 200);
     assert!(matches!(cluster.answers.replies[&needing].outcome, Outcome::Done(_)));

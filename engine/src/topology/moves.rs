@@ -121,8 +121,9 @@ impl<'a> Moves<'a> {
     fn take_back(&self, next: &mut Topology) -> bool {
         let view = self.view;
 
-        // A pause ends with the group's report, also if the move has ended or can go on.
-        next.paused.retain(|group| view.report(*group).is_none());
+        // A pause ends with the group's report, also if the move has ended or can go on. A group without a leader gives
+        // its place to another one, and is paused anew when it has one again.
+        next.paused.retain(|group| view.report(*group).is_none() && view.latest_report(*group).is_some());
 
         let mut is_any = false;
         for group in view.groups() {

@@ -397,7 +397,12 @@ impl Lead {
         debug_assert!(self.write.is_none(), "at most one write is in flight");
         let value = next.encode();
         if value.len() > shard.settings.limits.value_bytes_max as usize {
-            return; // oversized changes are refused earlier; a plan adds only a few digits
+            // An operator's change is refused earlier. A plan adds little, but the limit may be just as tight.
+            let text = format!(
+                "no group moves: the next topology has {} bytes, more than value_bytes_max. Remove a node",
+                value.len()
+            );
+            return shard.io.warnings.state("topology_size", text);
         }
         self.fitness = Some(Err(String::from("nodes or groups are being moved")));
         let before = self.stored.clone();

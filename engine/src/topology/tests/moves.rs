@@ -113,7 +113,7 @@ fn a_move_that_has_ended_before_its_pause_is_not_taken_back() {
 
     model.held_up.clear();
     model.settle();
-    assert_eq!((model.topology.placements, model.topology.paused), (targets, Vec::new()));
+    assert_eq!((model.loads()[3], model.topology.paused), (4, Vec::new()));
 }
 
 #[test]
@@ -124,6 +124,9 @@ fn a_group_stays_paused_until_it_reports_on_the_topology_with_the_pause() {
 
     let bounds = PlanBounds { moves_max: 4, transfers_max: 0 };
     assert_eq!(plan(&model.topology, &earlier, &model.alive(), bounds).next, None);
+    let leaderless = plan(&model.topology, &[], &model.alive(), bounds).next;
+    assert_eq!(leaderless.unwrap().paused, [], "they would keep other groups from their pause");
+
     assert_eq!(model.take_back(), 4);
     assert_eq!(model.topology.paused, []);
 }

@@ -40,6 +40,11 @@ fn steps_to_survive(
     topology: &Topology,
     directory: Option<&Path>,
 ) -> Option<String> {
+    // The cluster refuses more replicas than it has nodes that work. Other lines say what to do about those that do not.
+    if !report.unreachable.is_empty() {
+        return None;
+    }
+
     // Five replicas are what a cluster gets by default. More are only suggested to one that has the nodes for them.
     let replicas = 2 * failures + 1;
     if replicas > REPLICATION_FACTOR_MAX.min(topology.nodes.len().max(5) as u32) {

@@ -385,6 +385,11 @@ fn the_way_to_survive_more_failures_fits_the_cluster() {
     assert!(line(9, 5, 5).ends_with("to survive the loss of 3 nodes, run `ringraft cluster replicas 7`"));
     assert_eq!(line(6, 5, 5), "with replication factor 5, the cluster survives the loss of 2 nodes");
 
+    // The others have taken over all groups of a lost node.
+    let mut rebuilt = healthy();
+    rebuilt.unreachable.push(serde_json::from_value(json!({ "address": "a:1", "error": "refused" })).unwrap());
+    assert!(survival_line(&rebuilt, &roster(5).topology(), None).unwrap().ends_with("survives the loss of 1 node"));
+
     let mut status = healthy();
     kill(&mut status, 3);
     let degraded = survival_line(&status, &roster(3).topology(), None).unwrap();

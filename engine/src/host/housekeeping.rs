@@ -8,8 +8,8 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use ringraft_net::tls::{GRACE, Mode};
@@ -25,11 +25,32 @@ use crate::shard::board::saving::Save;
 /// The longest pause between two rounds of the thread.
 const ROUND: Duration = Duration::from_millis(200);
 
+/// A node that stops waits this long for the last round of the thread, because a disk may hang.
+const LAST_ROUND_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The running thread.
+pub(super) struct Housekeeping {
+    /// Nothing is sent. The thread drops the sender when it ends.
+    ended: mpsc::Receiver<()>,
+}
+
+impl Housekeeping {
+    /// Waits for the last round, once `done` is set. The next start would otherwise go by older files, for example by the
+    /// users from before the last change.
+    pub(super) fn finish(self, node: &NodeContext) {
+        node.wake_housekeeping();
+        if self.ended.recv_timeout(LAST_ROUND_TIMEOUT) == Err(mpsc::RecvTimeoutError::Timeout) {
+            warn!("the disk has not taken the last changes of the files in the data directory");
+        }
+    }
+}
+
 /// Starts the housekeeping thread.
 ///
 /// # Errors
 /// The thread could not be started.
-pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader: Reloader) -> std::io::Result<()> {
+pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader: Reloader) -> io::Result<Housekeeping> {
+    let (running, ended) = mpsc::channel();
     std::thread::Builder::new().name(String::from("housekeeping")).spawn(move || {
         let _ = node.housekeeping.set(std::thread::current());
         let mut files = FileWriter::default();
@@ -43,9 +64,12 @@ pub(super) fn start(node: Arc<NodeContext>, done: Arc<AtomicBool>, mut reloader:
             node.board().set_protection(protection(&node));
             node.audit.write();
         }
+
+        files.round(&node);
         node.audit.end();
+        drop(running);
     })?;
-    Ok(())
+    Ok(Housekeeping { ended })
 }
 
 /// The daily warnings start this long before the certificate expires.

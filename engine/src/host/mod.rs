@@ -271,7 +271,7 @@ pub fn run_as(
     let on_round = move || service.round(&watched);
     watchdog::start(counters, Duration::from_millis(config.watchdog_ms), Arc::clone(&done), hang, on_round)
         .map_err(|error| HostError::Setup { what: "the watchdog", reason: error.to_string() })?;
-    housekeeping::start(Arc::clone(&node), Arc::clone(&done), reloader)
+    let housekeeping = housekeeping::start(Arc::clone(&node), Arc::clone(&done), reloader)
         .map_err(|error| HostError::Setup { what: "the housekeeping thread", reason: error.to_string() })?;
     resources::start(Arc::clone(&node), Arc::clone(&config), Arc::clone(&done))
         .map_err(|error| HostError::Setup { what: "the monitoring of memory and disk", reason: error.to_string() })?;
@@ -279,6 +279,7 @@ pub fn run_as(
     let result = executors.join();
     done.store(true, Ordering::Relaxed);
     if result.is_ok() {
+        housekeeping.finish(&node);
         crash_record.end(); // before the lock is released, because the next process writes the same file
     }
     drop(identity);

@@ -15,7 +15,8 @@ use ringraft_tools::local_cluster::{Http, Shape};
 use rustix::process::Signal;
 
 use crate::harness::{
-    Places, TestCluster, binary, eventually, exclusive, five_with_three_replicas, place, ringraft, shape, text,
+    Places, START_TIMEOUT, TestCluster, binary, eventually, exclusive, five_with_three_replicas, place, ringraft,
+    shape, text,
 };
 use crate::repair::stop;
 
@@ -342,6 +343,22 @@ fn a_node_that_was_away_lets_nobody_in_by_permissions_that_are_gone() {
     others.iter().for_each(|node| secured.cluster.signal(*node, Signal::CONT).expect("it runs"));
     assert_eq!(code, 5, "{said}");
     secured.cluster.serve();
+}
+
+#[test]
+fn a_node_that_stops_right_after_a_change_has_stored_the_users() {
+    let mut secured = Secured::start();
+    secured.allows("admin", "access user admin --role admin");
+    for round in 0..6 {
+        let name = format!("user{round}");
+        secured.allows("admin", &format!("access user {name} --role admin"));
+        stop(&mut secured.cluster, 3);
+        let stored = std::fs::read_to_string(secured.cluster.data_directory(3).join("access.json"));
+        assert!(stored.is_ok_and(|text| text.contains(&name)), "{name}");
+
+        secured.cluster.start_node(3).expect("it starts");
+        secured.cluster.wait_until_serving(START_TIMEOUT).expect("it serves");
+    }
 }
 
 #[test]

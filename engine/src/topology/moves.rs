@@ -10,7 +10,7 @@
 //! there, with the nodes that work by then.
 //!
 //! The report that names those voters may be a second old, and the group may have ended its move since. To send it back
-//! then could cost it a voter, or its safety from zones. So the group is first *paused*: its leader changes no members.
+//! then could cost it a voter, or its safety from zones. So the group is first *paused*: its leader begins no change.
 //! Only its report on that topology decides whether the move is taken back or goes on.
 //!
 //! ```text

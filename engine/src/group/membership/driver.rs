@@ -12,7 +12,7 @@
 //! - One change is in progress at a time.
 //! - No leader acts on an older topology than an earlier leader did. The log records the epoch, because the controller
 //!   lets a node go as soon as the group has acted on a topology without it.
-//! - Once the log records an epoch in which the group is paused, no leader changes its members before a later epoch.
+//! - Once the log records an epoch in which the group is paused, no leader begins a change before a later epoch.
 
 use ringraft_net::wire::OperationRef;
 use ringraft_raft::{GroupId, Membership, NodeId, RaftCore, Role};

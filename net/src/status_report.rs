@@ -47,7 +47,7 @@ pub struct ShardReport {
     pub plain_connections: u64,
     /// Connections without TLS since the node started.
     pub plain_connections_ever: u64,
-    /// The epoch of the users and roles that this shard uses; 0 if there are none.
+    /// The epoch of the users and roles that this shard uses, once its node has stored them; 0 if there are none.
     pub access_epoch: u64,
     /// Whether users may do only what their roles allow.
     pub access_enforced: bool,

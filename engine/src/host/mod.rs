@@ -431,6 +431,9 @@ impl NodeContext {
         if !Arc::ptr_eq(&self.access(), newest) {
             *self.access.write().unwrap_or_else(PoisonError::into_inner) = Arc::clone(newest);
             self.tls.take_tokens(newest.may_know_tokens());
+
+            // An operator's command waits until they are stored.
+            self.wake_housekeeping();
         }
     }
 

@@ -346,19 +346,39 @@ fn a_node_that_was_away_lets_nobody_in_by_permissions_that_are_gone() {
 }
 
 #[test]
-fn a_node_that_stops_right_after_a_change_has_stored_the_users() {
+fn a_node_that_stops_or_crashes_right_after_a_change_has_stored_the_users() {
     let mut secured = Secured::start();
     secured.allows("admin", "access user admin --role admin");
     for round in 0..6 {
         let name = format!("user{round}");
         secured.allows("admin", &format!("access user {name} --role admin"));
-        stop(&mut secured.cluster, 3);
+        if round % 2 == 0 {
+            secured.cluster.kill(3).expect("it runs");
+        } else {
+            stop(&mut secured.cluster, 3);
+        }
         let stored = std::fs::read_to_string(secured.cluster.data_directory(3).join("access.json"));
         assert!(stored.is_ok_and(|text| text.contains(&name)), "{name}");
 
         secured.cluster.start_node(3).expect("it starts");
         secured.cluster.wait_until_serving(START_TIMEOUT).expect("it serves");
     }
+}
+
+#[test]
+fn a_change_does_not_succeed_while_a_node_cannot_store_it() {
+    let secured = Secured::start();
+    secured.allows("admin", "access user admin --role admin");
+
+    // No file can take the place of a directory.
+    let file = secured.cluster.data_directory(3).join("access.json");
+    std::fs::remove_file(&file).expect("it is stored");
+    std::fs::create_dir(&file).expect("it is made");
+    let (code, said) = secured.says("admin", "access on --timeout-ms=4000");
+    assert!(code == 5 && said.contains("not yet in effect at node 3"), "{code} {said}");
+
+    std::fs::remove_dir(&file).expect("it is empty");
+    secured.allows("admin", "access on");
 }
 
 #[test]

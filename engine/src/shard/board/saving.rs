@@ -120,6 +120,11 @@ impl NodeBoard {
         !self.saved.may_have_other_promises && self.saved.promises == self.promises
     }
 
+    /// The epoch of the users in `access.json`, as far as this process has read or written it.
+    pub(in crate::shard) fn saved_access_epoch(&self) -> u64 {
+        self.saved.users.as_ref().map_or_else(|| self.kept_access_epoch(), |saved| saved.epoch())
+    }
+
     /// The files that are out of date, the most urgent first. Without TLS, the absence of users is not recorded.
     pub fn unsaved(&mut self, has_tls: bool) -> Vec<Save> {
         let instances = self.introductions.to_keep(&self.topology).map(Save::Instances);

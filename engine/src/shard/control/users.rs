@@ -53,6 +53,8 @@ const LOCKED_OUT: &str = "after this change you could not change the users any m
 pub(in crate::shard) struct ShardUsers {
     /// The permissions that this shard enforces.
     pub(in crate::shard) access: Arc<Access>,
+    /// The epoch of the users that the node would start with.
+    saved_epoch: u64,
     /// The document in the local replica of group 0. `read_at` is the applied index at the last read, if any.
     stored: Option<Vec<u8>>,
     read_at: Option<u64>,
@@ -172,9 +174,11 @@ impl ShardUsers {
 
     /// Adopts the board's permissions, and rechecks clients and watches.
     pub(in crate::shard) fn adopt(&mut self, board: &NodeBoard, shard: &mut UsersPort<'_>) {
+        self.saved_epoch = board.saved_access_epoch();
         if Arc::ptr_eq(&self.access, board.access()) {
             return;
         }
+
         let access = Arc::clone(board.access());
         self.dismissed.extend(rules::reauthorize_clients(shard.clients, &access));
         self.access = access;
@@ -185,6 +189,12 @@ impl ShardUsers {
                 replica.watches.end_denied(shard.clients);
             }
         }
+    }
+
+    /// The epoch of the users that hold here, also after a crash. A command that changes the users waits for it, or a node
+    /// could come back with a user who was removed.
+    pub(in crate::shard) fn lasting_epoch(&self) -> u64 {
+        self.access.epoch().min(self.saved_epoch)
     }
 
     /// Whether the users have been read from group 0 since the start. The first ones count only once they are stored, so

@@ -60,7 +60,7 @@ impl Shard {
             certificate_ends_s: protection.certificate_ends_s,
             plain_connections: protection.plain_connections,
             plain_connections_ever: protection.plain_connections_ever,
-            access_epoch: self.access().epoch(),
+            access_epoch: self.control.users.lasting_epoch(),
             access_enforced: self.access().is_enforced(),
             peers_connected: linked.map(|node| node.0).collect(),
             missing_founders: self.founding.introductions().awaited(),

@@ -225,7 +225,10 @@ fn allowed(role: &AccessRole) -> Arc<Allowed> {
     // A backup has every key, and takes the replication factor and the use of TLS from the status.
     let makes_backups = role.cluster.contains(&ClusterRight::Backup);
     let all = makes_backups.then(|| (Box::default(), vec![KeyRight::Read]));
-    let cluster = role.cluster.iter().copied().chain(makes_backups.then_some(ClusterRight::Status));
+
+    // Only the status shows when a change of the users holds on every node. Who may make one could grant this anyway.
+    let needs_status = makes_backups || role.cluster.contains(&ClusterRight::Access);
+    let cluster = role.cluster.iter().copied().chain(needs_status.then_some(ClusterRight::Status));
     Arc::new(Allowed { keys: keys.chain(all).collect(), cluster: cluster.collect() })
 }
 

@@ -368,17 +368,22 @@ fn a_node_that_stops_or_crashes_right_after_a_change_has_stored_the_users() {
 #[test]
 fn a_change_does_not_succeed_while_a_node_cannot_store_it() {
     let secured = Secured::start();
-    secured.allows("admin", "access user admin --role admin");
+    secured.certificate("keeper");
+    for command in ["user admin --role admin", "role keys --cluster access", "user keeper --role keys", "on"] {
+        secured.allows("admin", &format!("access {command}"));
+    }
 
     // No file can take the place of a directory.
     let file = secured.cluster.data_directory(3).join("access.json");
     std::fs::remove_file(&file).expect("it is stored");
     std::fs::create_dir(&file).expect("it is made");
-    let (code, said) = secured.says("admin", "access on --timeout-ms=4000");
-    assert!(code == 5 && said.contains("not yet in effect at node 3"), "{code} {said}");
+    for user in ["admin", "keeper"] {
+        let (code, said) = secured.says(user, &format!("access role of-{user} --read a --timeout-ms=4000"));
+        assert!(code == 5 && said.contains("not yet in effect at node 3"), "{user}: {code} {said}");
+    }
 
     std::fs::remove_dir(&file).expect("it is empty");
-    secured.allows("admin", "access on");
+    secured.allows("keeper", "access role later --read a");
 }
 
 #[test]

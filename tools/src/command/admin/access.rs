@@ -371,12 +371,14 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
         println!("done; not known whether it is in effect at {}", silent.join(", "));
     }
 
-    // A dead node must not keep a script from changing the users. But one that answers still admits the old ones.
+    // A dead node must not keep a script from changing the users. But one that answers still admits the old ones, or
+    // would after a crash.
     if !lagging.is_empty() {
         let nodes = lagging.join(", ");
         eprintln!(
-            "the change is stored, but not yet in effect at {nodes}: `ringraft status` says why. It is in effect once \
-             `ringraft status --json` shows an access_epoch of {epoch} or more for every shard"
+            "the change is stored, but not yet in effect at {nodes}, or not on the disk there: `ringraft status` or the \
+             node's log says why. It is in effect once `ringraft status --json` shows an access_epoch of {epoch} or more \
+             for every shard"
         );
         return Ok(OUTCOME_UNKNOWN);
     }
@@ -385,13 +387,13 @@ fn change(target: &ClusterArgs, edit: impl Fn(&mut Document, bool) -> Result<()>
 
 /// Those who have not confirmed a change.
 struct Unconfirmed {
-    /// The nodes that enforce an older document.
+    /// The nodes that enforce an older document, or have not stored this one.
     lagging: Vec<String>,
     /// The addresses that do not answer.
     silent: Vec<String>,
 }
 
-/// Waits until every shard enforces a change.
+/// Waits until every shard enforces a change, and its node has stored it.
 fn wait_for(target: &ClusterArgs, epoch: u64, deadline: Instant) -> Unconfirmed {
     let Ok(addresses) = target.all_addresses() else {
         return Unconfirmed { lagging: Vec::new(), silent: target.endpoints().unwrap_or_default() };

@@ -278,8 +278,8 @@ pub fn run_as(
 
     let result = executors.join();
     done.store(true, Ordering::Relaxed);
+    housekeeping.finish(&node);
     if result.is_ok() {
-        housekeeping.finish(&node);
         crash_record.end(); // before the lock is released, because the next process writes the same file
     }
     drop(identity);

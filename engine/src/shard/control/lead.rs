@@ -398,10 +398,8 @@ impl Lead {
         let value = next.encode();
         if value.len() > shard.settings.limits.value_bytes_max as usize {
             // An operator's change is refused earlier. A plan adds little, but the limit may be just as tight.
-            let text = format!(
-                "no group moves: the next topology has {} bytes, more than value_bytes_max. Remove a node",
-                value.len()
-            );
+            let text =
+                format!("no group moves: the next topology has {} bytes, more than value_bytes_max", value.len());
             return shard.io.warnings.state("topology_size", text);
         }
         self.fitness = Some(Err(String::from("nodes or groups are being moved")));

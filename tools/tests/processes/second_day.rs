@@ -153,24 +153,18 @@ fn with_tls_too_and_a_user_who_may_not_see_the_status_gets_a_true_answer() {
     let (shard, gateway) = (cluster.address(1), http::http(&cluster, 1));
     let tls = cluster.data_directory(1).join("../../tls").display().to_string();
     does(&["tls", "user", "--dir", &tls, "ops"]);
-    let run = |at: &str, line: &str| {
-        let output =
-            ringraft(&[line_of(line), vec!["--endpoints", at, "--credentials", &format!("{tls}/ops.json")]].concat());
+    let run = |user: &str, at: &str, line: &str| {
+        let credentials = format!("{tls}/{user}.json");
+        let output = ringraft(&[line_of(line), vec!["--endpoints", at, "--credentials", &credentials]].concat());
         format!("{:?} {}", output.status.code(), String::from_utf8_lossy(&output.stderr))
     };
     comes(&format!("https://{gateway}"), || http::get(&shard, "/").text());
-    comes(&shard, || run(&gateway, "get a --timeout-ms=500"));
-    for line in [
-        "user ops --role admin",
-        "on",
-        "role ops --cluster operate --cluster access",
-        "user admin --role admin",
-        "user ops --role ops",
-    ] {
-        comes("Some(0)", || run(&shard, &format!("access {line}")));
+    comes(&shard, || run("ops", &gateway, "get a --timeout-ms=500"));
+    for line in ["user admin --role admin", "on", "role ops --cluster operate", "user ops --role ops"] {
+        comes("Some(0)", || run("admin", &shard, &format!("access {line}")));
     }
-    comes("Some(5) ringraft: the change is accepted", || run(&shard, "node drain 1"));
-    comes("Some(0)", || run(&shard, "config reload"));
+    comes("Some(5) ringraft: the change is accepted", || run("ops", &shard, "node drain 1"));
+    comes("Some(0)", || run("ops", &shard, "config reload"));
 }
 
 #[test]

@@ -11,7 +11,7 @@ ROWS = (
     ("puts, one connection per client", "puts, 256 clients with a connection each", "Each request and reply costs a system call."),
     ("puts of 16 KiB", "puts of 16 KiB, 64 clients", "Three replicas write to one disk."),
     ("gets", "linearizable gets, 256 clients", "A linearizable read waits for a follower's reply."),
-    ("Redis `GET`", "Redis protocol: gets, 256 clients", "It has the same wait, and the leader first turns each command into a request."),
+    ("Redis `GET`", "Redis protocol: gets, 256 clients", "It has the same wait."),
     ("pipelined `INCR`", "valkey-benchmark: INCR", "Every replica executes the command."),
     ("pipelined `INCR`, 64 groups", "valkey-benchmark: INCR, 64 groups", "Each group batches fewer requests."),
     ("gRPC puts", "gRPC: puts", "The gateway decodes and forwards each request."),

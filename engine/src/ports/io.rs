@@ -264,6 +264,14 @@ impl Replies<'_> {
         self.clients.answer(requester, wire::ReplyRef { position, outcome, term });
     }
 
+    /// Lets the reply to an early read leave, and counts it.
+    pub(crate) fn confirmed(&mut self, requester: Requester, time: RequestTime) {
+        self.counters.replies += 1;
+        self.counters.reads += 1;
+        self.count(requester, &OutcomeRef::Done(&[]), Some(time));
+        self.clients.confirm_read(requester);
+    }
+
     /// Counts an applied entry. `proposed` is present if this replica proposed the entry and still leads.
     pub(crate) fn entry_applied(&mut self, proposed: Option<Proposed>) {
         self.tally.applied += 1;

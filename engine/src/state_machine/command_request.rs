@@ -40,7 +40,7 @@ impl StateMachine {
             }
         };
         let once = Once::of(request);
-        let command_count = command_texts(request).count() - usize::from(once.is_some());
+        let command_count = command_texts(request.operations()).count() - usize::from(once.is_some());
         let mut undo = UndoLog::default();
         let mut keys = Keyspace {
             store: &mut self.store,
@@ -62,7 +62,11 @@ impl StateMachine {
     }
 
     /// Answers a request whose commands change nothing. `now_ms` is the time at which it reads.
-    pub(super) fn read_commands(&self, request: &ArchivedRequest, now_ms: u64) -> Vec<OperationResult> {
+    pub(super) fn read_commands<'a>(
+        &self,
+        operations: impl ExactSizeIterator<Item = OperationRef<'a>>,
+        now_ms: u64,
+    ) -> Vec<OperationResult> {
         let budget = &Budget::under(CommandRules::Protocol12);
         let mut view = KeyspaceView {
             store: &self.store,
@@ -71,9 +75,9 @@ impl StateMachine {
             reply_bytes_max: self.answer_bytes_max,
             is_logged: false,
         };
-        let count = request.operations().len();
+        let count = operations.len();
         let mut results = Vec::with_capacity(count);
-        for text in command_texts(request) {
+        for text in command_texts(operations) {
             let mut reply = Vec::new();
             if let Err(limit) = commands::read(view, text, &mut reply)
                 && count > 1
@@ -87,8 +91,8 @@ impl StateMachine {
     }
 }
 
-fn command_texts(request: &ArchivedRequest) -> impl Iterator<Item = &[u8]> {
-    request.operations().filter_map(|operation| match operation {
+fn command_texts<'a>(operations: impl Iterator<Item = OperationRef<'a>>) -> impl Iterator<Item = &'a [u8]> {
+    operations.filter_map(|operation| match operation {
         OperationRef::Command { text, .. } => Some(text),
         _ => None,
     })
@@ -126,7 +130,7 @@ fn carry_out(
     }
 
     let hash_before = once.map(|_| present_hash(keys));
-    if let Err(limit) = write_all(keys, command_texts(request).take(command_count), &mut results) {
+    if let Err(limit) = write_all(keys, command_texts(request.operations()).take(command_count), &mut results) {
         results.retain(|result| !matches!(result, OperationResult::Reply(_)));
         results.append(&mut refusals(&limit, command_count));
     }

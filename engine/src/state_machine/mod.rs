@@ -473,28 +473,47 @@ impl StateMachine {
     /// # Panics
     /// When [`StateMachine::wants_order`].
     pub fn read(&self, request: &ArchivedRequest, now_ms: u64, reply: impl FnOnce(Applied<'_>)) {
+        // One get is harmless whatever its key, and most reads are one.
         let mut operations = request.operations();
-        let (count, first) = (operations.len(), operations.next());
-        if let (1, Some(OperationRef::Get { key })) = (count, first) {
+        let is_one_get = operations.len() == 1 && matches!(operations.next(), Some(OperationRef::Get { .. }));
+        if !is_one_get {
+            match wire::validate_request(request, &self.wire_limits) {
+                Ok(RequestClass::Read) => {}
+                Ok(_) => return reply(OutcomeRef::BadRequest { message: "a request that writes is not a read" }),
+                Err(error) => return reply(OutcomeRef::BadRequest { message: &error.to_string() }),
+            }
+        }
+        self.read_valid(request.operations(), now_ms, reply);
+    }
+
+    /// Like [`Self::read`], for operations that are known to be a valid read.
+    #[inline]
+    pub(crate) fn read_valid<'a>(
+        &self,
+        operations: impl ExactSizeIterator<Item = OperationRef<'a>> + Clone,
+        now_ms: u64,
+        reply: impl FnOnce(Applied<'_>),
+    ) {
+        let first = operations.clone().next();
+        if let (1, Some(OperationRef::Get { key })) = (operations.len(), first) {
             return reply(OutcomeRef::Done(&[OperationResultRef::Value(self.store.get(key))]));
         }
-        match wire::validate_request(request, &self.wire_limits) {
-            Ok(RequestClass::Read) => {}
-            Ok(_) => return reply(OutcomeRef::BadRequest { message: "a request that writes is not a read" }),
-            Err(error) => return reply(OutcomeRef::BadRequest { message: &error.to_string() }),
-        }
+
         if let Some(listing) = first.as_ref().and_then(listing_of) {
             let mut items = Vec::new();
             let more = self.store.list(&listing, &mut items);
             return reply(OutcomeRef::Done(&[OperationResultRef::Items { items: &items, more }]));
         }
-        if request.has_commands() {
+
+        // A read does not mix commands with gets.
+        if matches!(first, Some(OperationRef::Command { .. })) {
             self.store.take_work();
-            let results = self.read_commands(request, now_ms.max(self.store.now_ms()));
+            let results = self.read_commands(operations, now_ms.max(self.store.now_ms()));
             let results: Vec<_> = results.iter().map(wire::OperationResult::as_result_ref).collect();
             return reply(OutcomeRef::Done(&results));
         }
-        match transaction::read(&self.store, request, self.answer_bytes_max) {
+
+        match transaction::read(&self.store, operations, self.answer_bytes_max) {
             Ok(results) => reply(OutcomeRef::Done(&results)),
             Err(error) => reply(OutcomeRef::BadRequest { message: &error.to_string() }),
         }

@@ -152,14 +152,13 @@ fn set<'a>(store: &mut Store, key: &'a [u8], value: &[u8], version: u64, undo: &
 }
 
 /// Reads every key of a request of gets.
-pub(super) fn read<'a>(
+pub(super) fn read<'a, 'b>(
     store: &'a Store,
-    request: &ArchivedRequest,
+    operations: impl Iterator<Item = OperationRef<'b>>,
     answer_bytes_max: usize,
 ) -> Result<Vec<OperationResultRef<'a>>, AnswerTooLarge> {
     let mut answer_bytes = 0;
-    request
-        .operations()
+    operations
         .map(|operation| {
             let value = operation.key().and_then(|key| store.get(key));
             answer_bytes += value.map_or(0, <[u8]>::len);

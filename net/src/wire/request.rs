@@ -447,7 +447,7 @@ impl ArchivedRequest {
 
     /// The operations with their bytes borrowed from the archive.
     #[inline]
-    pub fn operations(&self) -> impl ExactSizeIterator<Item = OperationRef<'_>> {
+    pub fn operations(&self) -> impl ExactSizeIterator<Item = OperationRef<'_>> + Clone {
         self.operations.iter().map(ArchivedOperation::as_operation_ref)
     }
 

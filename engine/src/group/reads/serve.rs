@@ -16,8 +16,8 @@
 //! then *remove* expired keys, a bounded number at a time. A due key cannot simply be left out of a reply, because a later
 //! read at a replica with a slower clock could show it again.
 //!
-//! An *early* read, which only a Redis pipeline makes, has none of these waits. Its reply is built on arrival, and sent
-//! once a *round* of heartbeats has confirmed the leader.
+//! An *early* read, which only a Redis pipeline makes, has none of these waits. Its reply is built on arrival
+//! (`shard/redis/early.rs`), and sent once a *round* of heartbeats has confirmed the leader.
 //!
 //! # An example
 //!
@@ -89,11 +89,9 @@ impl ReadServer<'_> {
         }
     }
 
-    /// Builds the reply to an early read now. The reply is sent when a later round is confirmed, which proves that no
-    /// other node led at this moment. The caller has checked that the read floor (the index that every read must see)
-    /// is applied, and that no key of the read is due.
-    pub(crate) fn take_early(&mut self, request: &[u8], requester: Requester) {
-        self.reply(request, requester, None);
+    /// Takes an early read whose reply has just been built. That reply is sent when a later round is confirmed, which
+    /// proves that no other node led at this moment.
+    pub(crate) fn take_early(&mut self, requester: Requester) {
         self.await_quorum(REPLIED, requester);
     }
 
@@ -178,7 +176,7 @@ impl ReadServer<'_> {
                 if let Some(message) = obstacle {
                     this.refuse(requester, message);
                 } else if this.admit_reply(request, requester) {
-                    this.reply(request, requester, Some(this.time()));
+                    this.reply(request, requester);
                 }
             });
         }
@@ -214,9 +212,7 @@ impl ReadServer<'_> {
     fn answer(&mut self, request: &[u8], requester: Requester) {
         // The reply to an early read has only waited for the round.
         if request == REPLIED {
-            self.replies.count(requester, &OutcomeRef::Done(&[]), Some(self.time()));
-            self.replies.clients.confirm_read(requester);
-            return;
+            return self.replies.confirmed(requester, self.time());
         }
 
         if self.admit_reply(request, requester) {
@@ -277,7 +273,7 @@ impl ReadServer<'_> {
             return self.reads.queue.push(Lane::Expiry, wait, request, requester, arrived_us);
         }
 
-        self.reply(request, requester, Some(self.time()));
+        self.reply(request, requester);
     }
 
     fn time(&self) -> RequestTime {
@@ -285,14 +281,14 @@ impl ReadServer<'_> {
     }
 
     /// Replies from the current state. Only a range may still have to wait, until the keys are sorted.
-    /// An early read has no `time` yet, and is counted when it is confirmed.
-    fn reply(&mut self, request: &[u8], requester: Requester, time: Option<RequestTime>) {
+    fn reply(&mut self, request: &[u8], requester: Requester) {
         // A hollow state has its keys only on the disk, so it would show all of them as absent.
         let machine = self.state.machine();
         if machine.is_hollow() {
             return self.refuse_not_caught_up(requester);
         }
 
+        let time = self.time();
         let replies = &mut self.replies;
         let position = self.state.position();
         let term = self.core.term();
@@ -311,9 +307,7 @@ impl ReadServer<'_> {
             Ok(view) => {
                 let clock_ms = self.state.clock_ms(replies.now);
                 machine.read(view, clock_ms, |outcome| {
-                    if time.is_some() {
-                        replies.count(requester, &outcome, time);
-                    }
+                    replies.count(requester, &outcome, Some(time));
                     replies.read(requester, position, term, outcome);
                 });
                 replies.clients.note_work(machine.take_read_work());

@@ -11,7 +11,7 @@
 //! A command that returns values takes effect after all earlier commands, including those sent to other groups. It can
 //! simply wait for their replies. Two shortcuts let it take effect on arrival, so that a whole pipeline shares one
 //! round:
-//! - After other reads, it is an *early read*: its reply is computed at once ([`Path::Early`]).
+//! - After other reads, it is an *early read*: its reply is computed at once (`shard/redis/early.rs`).
 //! - After writes, it goes into the log, and each group with a request of the connection gets a *fence*, which makes
 //!   later reads wait for all earlier writes (`group/writes.rs`). The shard fills all logs in the order of arrival, and
 //!   the fences keep other clients from seeing which group commits first.
@@ -143,6 +143,8 @@ pub(crate) struct ReplyQueue {
     pending: VecDeque<PendingReply>,
     /// Bytes of finished replies that cannot be sent yet.
     parked_bytes: usize,
+    /// Bytes of the early replies that were added since the queue was taken out. They are not in `parked_bytes` yet.
+    new_early_bytes: usize,
     /// The requests in flight, counted per group and sorted by group. Cleared whenever nothing is in flight.
     under_way: Vec<UnderWay>,
     /// The requests in flight, summed over all groups.
@@ -281,15 +283,6 @@ impl ReplyQueue {
         self.all.reads > self.counts_of(group).reads
     }
 
-    /// Turns a read that was planned as early into an ordinary read.
-    pub(crate) fn make_direct(&mut self, number: u32) {
-        let Some(early) = self.open_request(number) else { return };
-        let direct = OpenRequest { path: Path::Direct, ..early };
-        self.count(&direct, 1);
-        self.count(&early, -1);
-        self.pending[number.wrapping_sub(self.first) as usize] = PendingReply::Waits(direct);
-    }
-
     /// Whether the connection is in a blocking command.
     pub(crate) fn is_blocked(&self) -> bool {
         matches!(self.awaits, Awaits::Pop | Awaits::Members)
@@ -373,6 +366,23 @@ impl ReplyQueue {
         number
     }
 
+    /// Adds the reply to an early read, which leaves when it is confirmed. Returns the request's number.
+    ///
+    /// The reply makes the connection full only after [`Self::park_early_replies`]. So all early reads that arrive together
+    /// share one round, as far as `Clients::parking_space` allows.
+    pub(crate) fn begin_early(&mut self, request: OpenRequest, reply: Vec<u8>) -> u32 {
+        let number = self.first.wrapping_add(self.pending.len() as u32);
+        self.count(&request, 1);
+        self.new_early_bytes += reply.len();
+        self.pending.push_back(PendingReply::Unconfirmed(request, reply));
+        number
+    }
+
+    /// Ends a run of [`Self::begin_early`].
+    fn park_early_replies(&mut self) {
+        self.parked_bytes += std::mem::take(&mut self.new_early_bytes);
+    }
+
     fn count(&mut self, request: &OpenRequest, times: isize) {
         let group = request.group;
         let position = self.position_of(group).unwrap_or_else(|position| {
@@ -406,7 +416,7 @@ impl ReplyQueue {
             }
             _ => return,
         };
-        let OpenRequest { path, slot, answer, then, .. } = request;
+        let OpenRequest { slot, answer, then, .. } = request;
         let slot = slot.unwrap_or_default();
         // A read can be repeated, unless it might then see a later write.
         // A `WATCH` that goes through the log counts among the writes, but is such a read.
@@ -415,8 +425,7 @@ impl ReplyQueue {
             matches!(outcome, OutcomeRef::OutcomeUnknown) && self.counts_of(request.group).writes == own_writes;
         let outcome =
             if is_repeatable { &OutcomeRef::NotLeader { group: request.group, leader: None } } else { outcome };
-        let is_unconfirmed = path == Path::Early && matches!(outcome, OutcomeRef::Done(_));
-        if position == 0 && then == Then::Reply && !is_unconfirmed {
+        if position == 0 && then == Then::Reply {
             answer.append(outcome, slot, self.version, out);
             self.pending.pop_front();
             self.first = self.first.wrapping_add(1);
@@ -425,10 +434,6 @@ impl ReplyQueue {
             let mut reply = Vec::new();
             answer.append(outcome, slot, version, &mut reply);
             self.parked_bytes += reply.len();
-            if is_unconfirmed {
-                self.pending[position] = PendingReply::Unconfirmed(request, reply);
-                return;
-            }
             self.pending[position] = PendingReply::Answered(reply, then);
         }
         self.end(request, out);

@@ -8,11 +8,14 @@ use ringraft_net::wire::{OperationRef, Outcome};
 use ringraft_raft::GroupId;
 
 use super::data::{DataRequest, Destination, SlotError};
+use super::early;
 use super::port::{RedisPort, Responder};
+use super::script_runs::ScriptRunner;
 use super::session::RedisSession;
 use crate::group::Group;
 use crate::ports::clients::{Awaits, ConnectionId, OpenRequest, Path, ReplyQueue, Requester, SHARE_MAX, Then};
-use crate::shard::requests::batch::{RequestBatch, early_reply_bytes, reply_size};
+use crate::shard::requests::batch::{RequestBatch, reply_size};
+use crate::shard::requests::waiting::WaitingRequests;
 
 /// The error for a command whose pipeline has failed: an earlier command was refused after waiting.
 pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
@@ -32,15 +35,12 @@ pub(super) enum Next {
 
 /// How a request keeps its position in the order of its pipeline.
 ///
-/// `ports/clients/reply_queue.rs` explains the terms. In short: an *early read* is answered from the current state on
-/// arrival. A *fence* makes a group's later reads wait for its earlier writes. *Shares* are the units of a connection's
-/// budget for replies to requests that go through the log.
+/// `ports/clients/reply_queue.rs` explains the terms. In short: a *fence* makes a group's later reads wait for its earlier
+/// writes. *Shares* are the units of a connection's budget for replies to requests that go through the log.
 #[derive(Clone, Copy)]
 enum Order {
     /// An ordinary read, which its group keeps in order.
     Direct,
-    /// An early read, whose reply has about this many bytes.
-    Early(usize),
     /// The request goes into the log, and reserves `share` shares for its reply. With `is_fenced`, fences follow it.
     Logged { share: usize, is_fenced: bool },
 }
@@ -51,6 +51,8 @@ pub(super) struct Connection<'a> {
     pub(super) session: &'a mut RedisSession,
     pub(super) queue: Box<ReplyQueue>,
     pub(super) shard: RedisPort<'a>,
+    pub(super) scripts: &'a mut ScriptRunner,
+    pub(super) waiting: &'a WaitingRequests,
     /// The requests that these commands have produced so far.
     pub(super) batch: RequestBatch,
 }
@@ -111,11 +113,16 @@ impl Connection<'_> {
             Err(error) => return self.refuse(&error.to_string()),
         };
         let group = self.shard.group_of(slot);
+        if then == Then::Reply && early::try_answer(self, asked, slot, group) {
+            // The group has a leader again. At its next election, the connection waits anew (`Self::redirect`).
+            self.session.leaderless.take_if(|(of, _)| *of == group);
+            return Next::Taken;
+        }
+
         let replica = self.shard.groups.get(group);
         let cost_of = |operation| replica.map_or(0, |replica| replica.state.machine().cost_of(operation) as u64);
         let cost_bytes = asked.operations.iter().map(cost_of).sum();
-        let early = self.early_bytes(group, asked).filter(|_| then == Then::Reply).map(Order::Early);
-        let Some(order) = early.or_else(|| self.order(group, asked, cost_bytes)) else {
+        let Some(order) = self.order(group, asked, cost_bytes) else {
             self.queue.reads_early |= asked.class == Class::Read || self.queue.reads_elsewhere(group.0);
             return Next::Waits;
         };
@@ -136,10 +143,6 @@ impl Connection<'_> {
         self.batch.growth_bytes += cost_bytes;
         let (path, share) = match order {
             Order::Direct => (Path::Direct, 0),
-            Order::Early(bytes) => {
-                self.batch.early_bytes += bytes;
-                (Path::Early, 0)
-            }
             Order::Logged { share, .. } => (Path::Log, share),
         };
         let reads_here = path == Path::Direct && self.reads_here(group, asked.class);
@@ -262,22 +265,6 @@ impl Connection<'_> {
             && self.shard.has_credit
             && !self.shard.clients.is_backlogged(self.id)
             && self.shard.clients.caller(self.id).limits().is_none()
-    }
-
-    /// The estimated size of the reply, if the request can be an early read and there is space to keep its reply
-    /// waiting.
-    fn early_bytes(&self, group: GroupId, asked: &DataRequest<'_>) -> Option<usize> {
-        if !self.expects_early_reads()
-            || asked.class != Class::Read
-            || self.shard.clients.is_backlogged(self.id)
-            || self.shard.clients.is_slice_used_up()
-        {
-            return None;
-        }
-        let space_bytes = self.shard.clients.parking_space(&self.queue);
-        let replica = self.shard.groups.get(group)?;
-        let bytes = early_reply_bytes(asked.operations.iter().copied(), replica, self.shard.now)?;
-        (self.batch.early_bytes + bytes <= space_bytes).then_some(bytes)
     }
 
     /// Whether a request is a follower read.

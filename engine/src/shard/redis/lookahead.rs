@@ -1,7 +1,7 @@
 //! Fetches the keys of a pipeline's next commands into the CPU caches together.
 //!
 //! A group does that for the ordinary reads that it answers together. But an early read is looked up when its command is
-//! taken (`ports/clients/reply_queue.rs`), so each would wait for memory on its own.
+//! taken (`early.rs`), so each would wait for memory on its own.
 
 use ringraft_net::limits::KEY_BYTES_MAX;
 use ringraft_net::redis::{Arguments, Read};

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   command ──▶ table ──▶ about keys ──▶ `Connection::ask` ──▶ admission ──▶ its group ──▶ reply queue, in order
+//!                    │                            └──▶ a pipelined read: its reply at once (`early.rs`) ──▶ reply queue
 //!                    └──▶ about the server or the cluster ──▶ reply
 //! ```
 //! Where a `SET` can wait, in this order:
@@ -22,6 +23,7 @@ mod blocking;
 mod cluster;
 mod connection;
 mod data;
+mod early;
 mod groups;
 mod lookahead;
 mod masters;
@@ -52,6 +54,7 @@ use self::session::Sessions;
 use self::table::{CommandAction, Here, TransactionCommand};
 use super::requests::batch::RequestBatch;
 use super::requests::lanes::Lanes;
+use super::requests::waiting::WaitingRequests;
 use crate::ports::clients::{Awaits, ConnectionId, Resume, Then};
 use crate::ports::protocol_error::ClientError;
 
@@ -67,6 +70,7 @@ pub(super) struct Redis {
     arguments: Arguments,
     sessions: Sessions,
     commands: Commands,
+    scripts: ScriptRunner,
     redirects: Redirects,
 }
 
@@ -75,7 +79,6 @@ pub(super) struct Redis {
 struct Commands {
     server: Server,
     cache: ScriptCache,
-    scripts: ScriptRunner,
     blocked: BlockedClients,
     masters: MasterHistory,
 }
@@ -88,12 +91,14 @@ impl Redis {
         id: ConnectionId,
         received: &mut ReceiveBuffer,
         shard: RedisPort<'_>,
+        waiting: &WaitingRequests,
     ) -> (RequestBatch, Result<(), ClientError>) {
         let Some(mut queue) = shard.clients.take_queue(id) else { return (RequestBatch::default(), Ok(())) };
         queue.end_failure(shard.ticks);
         queue.note_unread(received.filled().len());
         let session = self.sessions.of(id, || masters::recent_tick(&shard));
-        let mut client = Connection { id, session, queue, shard, batch: RequestBatch::default() };
+        let scripts = &mut self.scripts;
+        let mut client = Connection { id, session, queue, shard, scripts, waiting, batch: RequestBatch::default() };
         let resume = self.commands.run_all(&mut client, received, &mut self.arguments);
         client.queue.resume = *resume.as_ref().unwrap_or(&Resume::AtOnce);
         client.shard.clients.put_queue(id, client.queue);
@@ -102,13 +107,13 @@ impl Redis {
 
     /// At the start of a turn: runs scripts. Their requests join the turn's commit round.
     pub(super) fn begin_turn(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
-        self.commands.scripts.run(&mut self.commands.server.time, shard)
+        self.scripts.run(&mut self.commands.server.time, shard)
     }
 
     /// At the end of a turn: retries blocking commands, and answers the scripts that the turn has applied.
     pub(super) fn end_turn(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         let actions = self.commands.blocked.wake(false, shard);
-        self.commands.scripts.end_turn(shard);
+        self.scripts.end_turn(shard);
         self.redirects.answer(shard);
         actions
     }
@@ -117,30 +122,30 @@ impl Redis {
     pub(super) fn tick(&mut self, shard: &mut RedisPort<'_>) -> Vec<RedisAction> {
         self.sessions.forget_closed(shard.clients);
         self.commands.masters.observe(shard);
-        self.commands.scripts.tick(shard);
+        self.scripts.tick(shard);
         self.commands.blocked.tick(shard)
     }
 
     /// Notes that the shard works for a client that runs no script.
     #[inline]
     pub(super) fn note_others(&mut self, now_us: u64) {
-        self.commands.scripts.note_others(now_us);
+        self.scripts.note_others(now_us);
     }
 
     /// When scripts that have used up their CPU time may continue.
     pub(super) fn alarm_us(&self) -> Option<u64> {
-        self.commands.scripts.alarm_us()
+        self.scripts.alarm_us()
     }
 
     /// The queued scripts, for admission.
     #[inline]
     pub(super) fn lanes(&mut self) -> &mut Lanes {
-        &mut self.commands.scripts.lanes
+        &mut self.scripts.lanes
     }
 
     /// Whether no script waits for its reply, and no command for its redirection.
     pub(super) fn is_drained(&self) -> bool {
-        self.commands.scripts.are_answered() && self.redirects.is_empty()
+        self.scripts.are_answered() && self.redirects.is_empty()
     }
 }
 
@@ -246,7 +251,7 @@ impl Commands {
                     client.session.masters_of_tick = client.shard.ticks;
                 }
                 if action != Here::Script && matches!(next, Next::Taken | Next::Ends) {
-                    self.scripts.note_others(client.shard.now.clock_us);
+                    client.scripts.note_others(client.shard.now.clock_us);
                 }
                 next
             }

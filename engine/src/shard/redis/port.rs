@@ -45,6 +45,7 @@ pub(in crate::shard) struct RedisPort<'a> {
     pub(super) has_credit: bool,
     pub(super) now: Now,
     pub(super) ticks: u64,
+    pub(super) is_stopping: bool,
     pub(super) clients: &'a mut Clients,
     pub(super) counters: &'a mut Counters,
     pub(super) tally: &'a mut Tally,
@@ -63,7 +64,7 @@ pub(super) enum Responder {
 impl<'a> RedisPort<'a> {
     #[inline]
     pub(in crate::shard) fn new(shard: ShardPort<'a>, leaders: &'a Leaders) -> Self {
-        let ShardPort { settings, groups, io, ticks, .. } = shard;
+        let ShardPort { settings, groups, io, ticks, stopping } = shard;
         let (now, peers, health) = (io.now(), &io.peers, io.capacity.health());
         let (clients, counters, tally) = (&mut io.clients, &mut io.counters, &mut io.metrics.tally);
         Self {
@@ -75,6 +76,7 @@ impl<'a> RedisPort<'a> {
             has_credit: io.capacity.has_credit(0),
             now,
             ticks,
+            is_stopping: stopping,
             clients,
             counters,
             tally,

@@ -6,7 +6,8 @@
 //!
 //! Every replica must apply a committed entry, whoever has sent its requests and however much memory they need.
 //! So a bad request must be stopped before it reaches the log. And clients can send faster than a group commits, so the
-//! queues need a bound. `Admission` makes these checks in one place, for the requests of all protocols.
+//! queues need a bound. `Admission` makes these checks for the requests of all protocols. Only an *early read* of a
+//! Redis pipeline becomes no request; it is made only if it would pass them all (`redis/early.rs`).
 //!
 //! # An example
 //!
@@ -31,7 +32,7 @@
 //! refused with `Overloaded`. Each further try passes through the checks from the top.
 //!
 //! A check for a further resource belongs in `check_load`: after role and order, and before anything is queued. It
-//! returns a `Wait` with a new kind of `Lack`.
+//! returns a `Wait` with a new kind of `Lack`. If reads must pass it too, add it for early ones as well.
 //!
 //! A new leader *has taken over* once it has applied the first entry of its term, and with it all earlier ones. Its
 //! *backlog* is what it must apply until then.
@@ -81,8 +82,7 @@ pub(in crate::shard) const RESERVED_MESSAGE: &str =
 
 /// What a request keeps from one try at admission to the next.
 pub(super) struct Attempt {
-    /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes. With
-    /// [`Path::Early`], the reply to a read is computed on admission, and sent once the leader is confirmed.
+    /// With [`Path::Log`], even a read goes into an entry, so that it is answered after the preceding writes.
     pub(super) path: Path,
     /// The earliest time at which the request can have reached its socket.
     pub(super) arrived_us: u64,
@@ -255,11 +255,7 @@ impl<'a> Admission<'a> {
             }
             RequestClass::Read => {
                 self.io.rounds.note(RoundEvent::Read, self.io.now_us);
-                if attempt.path == Path::Early {
-                    replica.read_server(self.io).take_early(parsed.head, requester);
-                } else {
-                    replica.read_server(self.io).take(request, parsed.head, requester);
-                }
+                replica.read_server(self.io).take(request, parsed.head, requester);
             }
             RequestClass::OpenSession => {
                 // A secured cluster derives the session's id from a random salt, so that nobody can guess it.
@@ -273,6 +269,16 @@ impl<'a> Admission<'a> {
             self.io.metrics.group_requests.count(group, kind);
         }
         Ok(())
+    }
+
+    /// Hands an early read to its group, which confirms it. The front end has made the checks (`redis/early.rs`).
+    #[inline]
+    pub(super) fn admit_early(&mut self, requester: Requester, group: GroupId) {
+        let replica = self.groups.get_mut(group).expect("the read has just been answered from this replica");
+        self.io.metrics.waiting.observe(replica.waiting() as u64 + 1);
+        self.io.rounds.note(RoundEvent::Read, self.io.now_us);
+        replica.read_server(self.io).take_early(requester);
+        self.io.metrics.group_requests.count(group, RequestKind::Read);
     }
 
     /// Answers a request that is not admitted and does not wait. Its bytes, `request`, serve only the metrics.
@@ -454,7 +460,7 @@ impl<'a> Admission<'a> {
 
 /// Whether an operation addresses one of the keys in which the cluster stores its own data.
 #[inline]
-fn is_reserved(operation: &OperationRef<'_>) -> bool {
+pub(in crate::shard) fn is_reserved(operation: &OperationRef<'_>) -> bool {
     match operation {
         // A range that merely spans reserved keys skips them. `LEADER_CHECK` is an empty range, which every client may
         // read to find out whether a node leads.

@@ -2,9 +2,10 @@
 //!
 //! # The problem
 //!
-//! The Redis front end reads a whole pipeline at once, but cannot reach the groups' queues itself. So it encodes each
+//! The Redis front end reads a whole pipeline at once, but cannot reach the groups' queues itself. So it encodes a
 //! command as the request that a native client would send, and returns them together as a [`RequestBatch`].
-//! `waiting.rs` admits the batch, and explains *early reads*, *fences* and *shares*.
+//! `waiting.rs` admits the batch, and explains *fences* and *shares*. An *early read* becomes no request, because the
+//! front end has built its reply already (`redis/early.rs`). The batch only names it, so that its group confirms it.
 //!
 //! A short command can have a long reply. Some replies are made before they can be sent, so their size must be known
 //! before the request is admitted. This file estimates it from the lengths of the stored values.
@@ -33,9 +34,7 @@ use ringraft_net::wire::{Consistency, OperationRef, RequestRef};
 use ringraft_raft::GroupId;
 
 use super::lanes::ScriptCall;
-use crate::group::Group;
 use crate::ports::clients::{Path, ReplySize};
-use crate::ports::io::Now;
 use crate::state_machine::StateMachine;
 
 /// The room that a batch reserves with its first request, so that a short pipeline needs no reallocation.
@@ -71,8 +70,8 @@ pub(in crate::shard) struct RequestBatch {
     pub(super) steps: VecDeque<Step>,
     /// How many bytes these requests may write in addition to their own size.
     pub(in crate::shard) growth_bytes: u64,
-    /// The estimated size of the replies to the batch's early reads. They must all fit into the reply queue.
-    pub(in crate::shard) early_bytes: usize,
+    /// The early reads, each with its group and its correlation number. They come before all steps.
+    pub(in crate::shard) early_reads: Vec<(GroupId, u32)>,
     /// The groups that get a fence after these requests, so that later reads wait for them (`group/writes.rs`).
     pub(in crate::shard) fences: Vec<GroupId>,
     /// The batch replaces a request that was admitted before, so it does not wait for its group's load again.
@@ -115,30 +114,8 @@ impl RequestBatch {
     }
 
     pub(in crate::shard) fn is_empty(&self) -> bool {
-        self.steps.is_empty()
+        self.steps.is_empty() && self.early_reads.is_empty()
     }
-}
-
-/// The estimated size of the reply to a read; `None` unless the read can take effect at once.
-pub(in crate::shard) fn early_reply_bytes<'a>(
-    operations: impl Iterator<Item = OperationRef<'a>>,
-    replica: &Group,
-    now: Now,
-) -> Option<usize> {
-    // Only a leader that has applied the entries of earlier terms has all acknowledged writes in its state.
-    if !replica.has_taken_over() {
-        return None;
-    }
-
-    // The *read floor* is the index that every read must see. A fence raises it above what is applied.
-    if replica.state.last_applied() < replica.core().read_floor() {
-        return None;
-    }
-
-    // No write comes between admission and an early reply, so the values cannot grow.
-    let growth_bytes = 0;
-    let size = reply_size(operations, replica.state.machine(), replica.state.clock_ms(now), growth_bytes)?;
-    Some(size.bytes)
 }
 
 /// Estimates the size of the reply to these operations, both for the current state of `machine` and for the case that

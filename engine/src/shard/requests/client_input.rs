@@ -100,7 +100,7 @@ impl Shard {
 
     fn redis_bytes(&mut self, connection: ConnectionId, received: &mut ReceiveBuffer) -> Result<(), ClientError> {
         let shard = RedisPort::new(port!(self), &self.control.leaders);
-        let (batch, result) = self.redis.client_bytes(connection, received, shard);
+        let (batch, result) = self.redis.client_bytes(connection, received, shard, &self.waiting);
         if !batch.is_empty() {
             self.carry_out(RedisAction::Submit(connection, batch));
         }

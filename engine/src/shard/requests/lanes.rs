@@ -109,6 +109,12 @@ impl Lanes {
         self.lanes.get(&Some(slot)).is_some_and(|lane| lane.guards(scripts_before))
     }
 
+    /// Whether a request to `slot` that arrives now must wait for a script.
+    #[inline]
+    pub(in crate::shard) fn guards_now(&self, slot: u16) -> bool {
+        !self.is_empty() && self.guards(slot, self.entered)
+    }
+
     /// Whether [`Self::guards`] holds for any slot.
     pub(super) fn guards_any(&self, scripts_before: u64) -> bool {
         self.lanes.values().any(|lane| lane.guards(scripts_before))

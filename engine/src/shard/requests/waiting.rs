@@ -8,10 +8,8 @@
 //! otherwise starve them, or behind a script or a waiting request of their own connection (`lines.rs`).
 //!
 //! Waiting has a difficulty of its own. The Redis front end turns a pipeline into a *batch* of *steps* (`batch.rs`),
-//! and plans by the state of that moment how they stay in order (`ports/clients/reply_queue.rs`). It has three means:
+//! and plans by the state of that moment how they stay in order (`ports/clients/reply_queue.rs`). It has two means:
 //!
-//! - An *early read* takes effect on admission: its reply is computed at once, and sent when a quorum has confirmed the
-//!   leader. So the next step need not wait for it.
 //! - A read behind a write goes through the log. A *fence* in each group concerned makes later reads wait for the
 //!   writes before it, so that no client can see which group commits first.
 //! - A reply from the log cannot be delayed. So such a read reserves *shares* of its connection's budget for replies.
@@ -20,22 +18,19 @@
 //!
 //! # An example
 //!
-//! A client sends four commands together. Their keys are in groups 1 to 4, and the queue of group 2 is full.
+//! A client sends three commands together. Their keys are in groups 1 to 3, and the queue of group 2 is full.
 //!
 //! ```text
-//!   step     GET a        GET b            SET c      GET d
-//!   plan     early read   early read       logged     logged, 16 shares        fences in groups 3 and 4
+//!   step     SET a      SET b            GET c
+//!   plan     logged     logged           logged, 16 shares        fences in groups 1 to 3
 //!
-//!   try 1    admitted     waits for room                                       both fences are set
-//!   try 2                 admitted, late   waits                               both fences are set
-//!   try 3                                  admitted   admitted, 1,004 shares   both fences are set
+//!   try 1    admitted   waits for room                            all fences are set
+//!   try 2               admitted         admitted, 1,004 shares   all fences are set
 //! ```
 //!
-//! 1. `GET b` finds the queue full, and the steps behind it wait with it.
-//! 2. Group 2 has room, but another client has set a fence there, so the reply cannot be computed at once. `GET b`
-//!    becomes a *late read*: an ordinary read that was planned as early. `SET c` waits for the reply to that read.
-//! 3. The value of `d` has meanwhile grown from 100 to 8,000 bytes, so its reply needs more shares. They fit into the
-//!    budget of 65,536, and the batch is finished.
+//! 1. `SET b` finds the queue full, and the step behind it waits with it.
+//! 2. Group 2 has room. The value of `c` has meanwhile grown from 100 to 8,000 bytes, so its reply needs more shares. They
+//!    fit into the budget of 65,536, and the batch is finished.
 //!
 //! # Invariants
 //!
@@ -53,7 +48,7 @@ use ringraft_net::wire;
 use ringraft_raft::GroupId;
 
 use super::admission::{Admission, Attempt, NotAdmitted};
-use super::batch::{Encoded, RequestBatch, Step, early_reply_bytes, reply_size};
+use super::batch::{Encoded, RequestBatch, Step, reply_size};
 use super::lines::{Lack, Lines, Wait};
 use crate::group::Group;
 use crate::ports::clients::{ConnectionId, Path, ReplyQueue, ReplySize, Requester, SHARE_MAX, SHARES};
@@ -81,8 +76,22 @@ impl WaitingRequests {
         self.batches.is_empty()
     }
 
+    /// Whether the queue of a group takes one more read, after `reads_before` others, without passing a waiting request.
+    #[inline]
+    pub(in crate::shard) fn has_room_for_read(&self, replica: &Group, reads_before: usize, waiting_max: usize) -> bool {
+        let open_requests = replica.waiting() + usize::from(replica.writes.has_reserved_slot) + reads_before;
+        !rules::is_overloaded(open_requests, waiting_max, self.lines.has(Wait::Load(replica.id(), Lack::Queue)))
+    }
+
     /// Admits a batch of the Redis front end as far as possible, and keeps the rest.
     pub(super) fn submit(&mut self, connection: ConnectionId, batch: RequestBatch, shard: &mut Admission<'_>) {
+        for (group, correlation) in batch.early_reads {
+            shard.admit_early(Requester { connection, correlation }, group);
+        }
+        if batch.steps.is_empty() {
+            return;
+        }
+
         // A queued write refers to its bytes in a receive buffer, as if a native client had sent them.
         let mut buffer = shard.buffers.take(&mut shard.io.counters);
         Rc::get_mut(&mut buffer).expect("a spare buffer is not shared").extend(&batch.bytes);
@@ -232,11 +241,7 @@ struct OpenBatch {
     wait: Option<Wait>,
     /// The tick at which that wait began, or at which the batch or its line last made progress.
     since_tick: u64,
-
-    // Where the batch has left its plan.
     shares: ReservedShares,
-    /// The correlation number of the latest late read. The next step waits for its reply.
-    late_read: Option<u32>,
 }
 
 impl OpenBatch {
@@ -251,7 +256,6 @@ impl OpenBatch {
             wait: None,
             since_tick: 0,
             shares: ReservedShares::default(),
-            late_read: None,
         }
     }
 
@@ -271,9 +275,9 @@ impl OpenBatch {
         self.wait.is_some_and(|wait| lines.has(wait))
     }
 
-    /// Whether the plan of the front end may no longer hold: the batch has waited, or one of its reads was late.
+    /// Whether the plan of the front end may no longer hold: the batch has waited.
     fn is_plan_outdated(&self) -> bool {
-        self.wait.is_some() || self.late_read.is_some()
+        self.wait.is_some()
     }
 
     /// Admits or refuses steps until one must wait.
@@ -396,12 +400,6 @@ impl OpenBatch {
                 return Err(NotAdmitted::overloaded());
             }
 
-            // This step was planned on the assumption that the read before it takes effect on admission. A late read
-            // does not, so the step could overtake it.
-            if self.late_read.is_some_and(|read| queue.owes(read)) {
-                return Err(Wait::Replies.into());
-            }
-
             self.shares.release_answered(queue);
         }
 
@@ -412,51 +410,27 @@ impl OpenBatch {
         }
     }
 
-    /// Admits a request. Its path and its shares were chosen on arrival, so they are first checked again.
+    /// Admits a request. Its shares were chosen on arrival, so they are first checked again.
     fn try_request(&mut self, request: &Encoded, lines: &Lines, shard: &mut Admission<'_>) -> Result<(), NotAdmitted> {
         let correlation = request.correlation;
         let head = &self.buffer.filled()[request.range.clone()];
 
-        let is_late = request.path == Path::Early && !self.is_still_early(head, shard);
         let shares = if request.has_share && self.is_plan_outdated() {
             Some(self.check_reply_budget(head, shard)?)
         } else {
             None
         };
 
-        self.attempt.path = if is_late { Path::Direct } else { request.path };
+        self.attempt.path = request.path;
         let requester = Requester { connection: self.connection, correlation };
         let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: head.len() };
         shard.admit(requester, &self.buffer, &parsed, &mut self.attempt, lines)?;
 
-        // Record the changes of plan only after admission. A request that has to wait is judged anew at its next try.
+        // Reserve the shares only after admission. A request that has to wait is judged anew at its next try.
         if let Some(shares) = shares {
             self.shares.reserve(correlation, shares);
         }
-        if is_late && let Some(queue) = shard.io.clients.queue(self.connection) {
-            queue.make_direct(correlation);
-            self.late_read = Some(correlation);
-        }
         Ok(())
-    }
-
-    /// Whether a read that was planned as early can take effect at once, and its reply has space to wait.
-    fn is_still_early(&self, head: &[u8], shard: &mut Admission<'_>) -> bool {
-        // The turn's budget for reads is used up. This applies even without a wait, or one pipeline of reads could scan
-        // many large collections at once.
-        if shard.io.clients.is_slice_used_up() {
-            return false;
-        }
-        if !self.is_plan_outdated() {
-            return true;
-        }
-
-        let Some((request, replica)) = request_and_replica(head, shard) else { return false };
-        let Some(reply_bytes) = early_reply_bytes(request.operations(), replica, shard.io.now()) else { return false };
-
-        // The reply stays in the reply queue until the leader is confirmed.
-        let clients = &shard.io.clients;
-        reply_bytes <= clients.parking_space_of(self.connection) && !clients.is_backlogged(self.connection)
     }
 
     /// Returns the shares that the reply to a logged request needs in the present state.
@@ -480,7 +454,9 @@ impl OpenBatch {
 
 /// Estimates the reply to an encoded request that is about to go into the log; `None` if there is no estimate.
 fn logged_reply_size(head: &[u8], shard: &Admission<'_>) -> Option<ReplySize> {
-    let (request, replica) = request_and_replica(head, shard)?;
+    let request = wire::view_request(head).ok()?;
+    let group = wire::group_of_request(request, shard.settings.groups).ok()?;
+    let replica = shard.groups.get(GroupId(group))?;
     let machine = replica.state.machine();
 
     // Before the reply is made, the open writes of the group and the request itself may lengthen the values.
@@ -489,12 +465,4 @@ fn logged_reply_size(head: &[u8], shard: &Admission<'_>) -> Option<ReplySize> {
 
     let clock_ms = replica.state.clock_ms(shard.io.now());
     reply_size(request.operations(), machine, clock_ms, growth_bytes)
-}
-
-/// Views an encoded request, and finds the replica of its group; `None` if it is malformed or has no replica here.
-fn request_and_replica<'a>(head: &'a [u8], shard: &'a Admission<'_>) -> Option<(&'a wire::ArchivedRequest, &'a Group)> {
-    let request = wire::view_request(head).ok()?;
-    let group = wire::group_of_request(request, shard.settings.groups).ok()?;
-    let replica = shard.groups.get(GroupId(group))?;
-    Some((request, replica))
 }

@@ -387,6 +387,33 @@ fn nobody_waits_for_a_leader_for_ever_or_again_and_again() {
 }
 
 #[test]
+fn a_pipelined_reader_waits_anew_for_each_election() {
+    let (mut cluster, [mut client]) = clients_of_leader(|_| {});
+    let followers = [client.node % 3 + 1, (client.node + 1) % 3 + 1];
+    let gets = [0, 1].map(|group| command(&format!("GET {}", key(group, 0))));
+
+    // After reads of two groups together, the connection's reads are early ones.
+    client.send(&mut cluster, &gets.concat()).expect("it goes on");
+    assert_eq!(client.replied(), "$-1\r\n$-1\r\n");
+
+    for election in 1..=2 {
+        followers.into_iter().for_each(|node| cluster.crash(node));
+        cluster.tick(60);
+        client.send(&mut cluster, &gets[0]).expect("it waits");
+        assert_eq!(client.replied(), "", "election {election}");
+
+        followers.into_iter().for_each(|node| cluster.restart(node));
+        cluster.tick(100);
+        let leader = cluster.leader(0);
+        if leader != client.node {
+            cluster.administrate(leader, &AdminRequest::Transfer { group: 0, to: client.node });
+            cluster.tick(10);
+        }
+        assert_eq!(client.await_reply(&mut cluster), "$-1");
+    }
+}
+
+#[test]
 fn a_write_whose_outcome_is_unknown_is_not_to_be_repeated() {
     let mut cluster = Cluster::new(3);
     let (key, leader) = (key(0, 0), cluster.leader(0));

@@ -31,7 +31,8 @@ impl Clients {
         Some(queue)
     }
 
-    pub(crate) fn put_queue(&mut self, id: ConnectionId, queue: Box<ReplyQueue>) {
+    pub(crate) fn put_queue(&mut self, id: ConnectionId, mut queue: Box<ReplyQueue>) {
+        queue.park_early_replies();
         let parked_bytes = queue.parked_bytes;
         if let Some(client) = self.find(id) {
             client.redis = Some(queue);
@@ -40,23 +41,13 @@ impl Clients {
     }
 
     /// The bytes that further early reads may return, for the connection whose `queue` is taken out.
-    pub(crate) fn parking_space(&self, queue: &ReplyQueue) -> usize {
-        self.parking_bytes_max(self.parked_bytes).saturating_sub(queue.parked_bytes)
-    }
-
-    /// Like [`Self::parking_space`], for a connection whose queue is in its place.
-    pub(crate) fn parking_space_of(&self, id: ConnectionId) -> usize {
-        let Some(queue) = self.slots.get(id.slot as usize).and_then(|client| client.redis.as_deref()) else { return 0 };
-        self.parking_bytes_max(self.parked_bytes - queue.parked_bytes).saturating_sub(queue.parked_bytes)
-    }
-
-    /// The bytes that may wait in one connection's queue, while `others_bytes` wait in the other queues.
     ///
     /// With little space, a pipeline of large values would need a round for each. So it may take as much as ordinary reads
     /// may leave unsent. But a leader without a quorum keeps all such replies, so the connections share one bound too.
-    fn parking_bytes_max(&self, others_bytes: usize) -> usize {
-        let shared_bytes = SLICE_BYTES.saturating_sub(others_bytes);
-        shared_bytes.min(BACKLOG_BYTES).min(self.outgoing_bytes_max).max(PARKED_BYTES_MAX)
+    pub(crate) fn parking_space(&self, queue: &ReplyQueue) -> usize {
+        let shared_bytes = SLICE_BYTES.saturating_sub(self.parked_bytes);
+        let bytes_max = shared_bytes.min(BACKLOG_BYTES).min(self.outgoing_bytes_max).max(PARKED_BYTES_MAX);
+        bytes_max.saturating_sub(queue.parked_bytes + queue.new_early_bytes)
     }
 
     /// Whether this is a Redis client that sends commands without waiting for earlier replies.

@@ -2,6 +2,7 @@
 //!
 //! Invariant: on every route, an error has a JSON body with `code`, `message` and `retryable`.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -11,6 +12,8 @@ use axum::response::IntoResponse;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ringraft_net::wire::Position;
+use serde::Serialize;
+use serde::ser::SerializeMap;
 use serde_json::{Map, Value, json};
 
 use super::headers::REPLAYED;
@@ -97,12 +100,12 @@ pub(super) fn response(status: StatusCode, content_type: &'static str, body: imp
 }
 
 /// JSON with a status.
-pub(super) fn json_with(status: StatusCode, body: &Value) -> Response<Body> {
-    response(status, "application/json", body.to_string())
+pub(super) fn json_with(status: StatusCode, body: &impl Serialize) -> Response<Body> {
+    response(status, "application/json", serde_json::to_vec(body).expect("all names are strings"))
 }
 
 /// A JSON response with status 200.
-pub(super) fn json_ok(body: &Value) -> Response<Body> {
+pub(super) fn json_ok(body: &impl Serialize) -> Response<Body> {
     json_with(StatusCode::OK, body)
 }
 
@@ -165,12 +168,25 @@ pub(super) fn replayed(mut response: Response<Body>, is_repeated: bool) -> Respo
     response
 }
 
-/// Puts bytes into a JSON object: as text if they are UTF-8, else as `nameBase64`.
-pub(super) fn insert_bytes(body: &mut Map<String, Value>, name: &str, bytes: &[u8]) {
+/// The name and the text of a JSON member for bytes: themselves if they are UTF-8, else base64 under `nameBase64`.
+fn member_of_bytes<'a>(name: &'a str, bytes: &'a [u8]) -> (Cow<'a, str>, Cow<'a, str>) {
     match std::str::from_utf8(bytes) {
-        Ok(text) => body.insert(name.to_owned(), text.into()),
-        Err(_) => body.insert(format!("{name}Base64"), STANDARD.encode(bytes).into()),
-    };
+        Ok(text) => (name.into(), text.into()),
+        Err(_) => (format!("{name}Base64").into(), STANDARD.encode(bytes).into()),
+    }
+}
+
+/// Puts bytes into a JSON object.
+pub(super) fn insert_bytes(body: &mut Map<String, Value>, name: &str, bytes: &[u8]) {
+    let (name, text) = member_of_bytes(name, bytes);
+    body.insert(name.into_owned(), text.into());
+}
+
+/// Writes bytes as the next member of a JSON object. Responses with many keys use this, because a [`Value`] for each key
+/// would cost several times as much as the text. They write their members in the same order: that of the alphabet.
+pub(super) fn write_bytes<M: SerializeMap>(object: &mut M, name: &str, bytes: &[u8]) -> Result<(), M::Error> {
+    let (name, text) = member_of_bytes(name, bytes);
+    object.serialize_entry(&name, &text)
 }
 
 /// Unwraps a JSON object. Any other value is put under the key `value`.

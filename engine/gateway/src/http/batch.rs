@@ -12,11 +12,11 @@ use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde::ser::SerializeMap;
+use serde::{Deserialize, Serialize, Serializer};
 use tokio::task::JoinSet;
 
-use super::answer::{HandlerResult, Stand, insert_bytes, json_with};
+use super::answer::{HandlerResult, Stand, json_with, write_bytes};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
@@ -106,7 +106,7 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
             (group, offsets, answered)
         });
     }
-    let mut results = vec![Value::Null; operations.len()];
+    let mut results: Vec<_> = operations.iter().map(ItemResult::unanswered).collect();
     let mut failures = Vec::new();
     let mut space = state.settings().body_bytes_max;
     while let Some(answered) = asked.join_next().await {
@@ -116,10 +116,10 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
             (Stand { position: answer.position, term: answer.term }, answer.value)
         });
         failures.extend(reported.as_ref().err().cloned());
-        failures.extend(fill(&mut results, &operations, &offsets, &reported, &mut space));
+        failures.extend(fill(&mut results, &offsets, reported, &mut space));
     }
-    let none_done = results.iter().all(|result| result.get("error").is_some());
-    let body = json!({ "results": results });
+    let none_done = results.iter().all(|result| result.done.is_none());
+    let body = BatchResults { results };
     let mut response = match most_significant(&failures).filter(|_| none_done) {
         Some(failure) => failure.mark(json_with(failure.status(), &body)),
         None => json_with(status_of(&failures, none_done), &body),
@@ -132,34 +132,85 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
 
 type GroupResult = Result<(Stand, Vec<OperationResult>), Failure>;
 
+#[derive(Serialize)]
+struct BatchResults<'a> {
+    results: Vec<ItemResult<'a>>,
+}
+
+/// What the response says about one operation.
+struct ItemResult<'a> {
+    key: &'a [u8],
+    /// `None` if its group has not answered.
+    stand: Option<Stand>,
+    done: Option<OperationResult>,
+    /// Why it is not `done`, if that is known.
+    failure: Option<Box<Failure>>,
+}
+
+impl<'a> ItemResult<'a> {
+    fn unanswered(operation: &'a Operation) -> Self {
+        Self { key: operation.as_operation_ref().key().unwrap_or_default(), stand: None, done: None, failure: None }
+    }
+}
+
+impl Serialize for ItemResult<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut object = serializer.serialize_map(None)?;
+        match (&self.done, &self.failure) {
+            (Some(OperationResult::Put { .. }), _) => {}
+            (Some(OperationResult::Deleted { existed }), _) => object.serialize_entry("existed", existed)?,
+            (Some(OperationResult::Value(value)), _) => object.serialize_entry("found", &value.is_some())?,
+            (None, Some(failure)) => object.serialize_entry("error", &failure.body())?,
+            _ => object
+                .serialize_entry("error", &Failure::new(Code::Internal, "unexpected result from the node").body())?,
+        }
+
+        if let Some(stand) = self.stand {
+            object.serialize_entry("group", &stand.position.group)?;
+            object.serialize_entry("index", &stand.position.index)?;
+        }
+        write_bytes(&mut object, "key", self.key)?;
+        if let Some(OperationResult::Put { replaced }) = &self.done {
+            object.serialize_entry("replaced", replaced)?;
+        }
+        if let Some(stand) = self.stand {
+            object.serialize_entry("term", &stand.term)?;
+        }
+        if let Some(OperationResult::Value(Some(value))) = &self.done {
+            write_bytes(&mut object, "value", value)?;
+        }
+        object.end()
+    }
+}
+
 /// Stores one group's results at their indexes in the batch. Returns a failure if their values exceed `space`.
 fn fill(
-    results: &mut [Value],
-    operations: &[Operation],
+    results: &mut [ItemResult<'_>],
     offsets: &[usize],
-    reported: &GroupResult,
+    reported: GroupResult,
     space: &mut usize,
 ) -> Option<Failure> {
-    let mut failed = None;
-    for (at, offset) in offsets.iter().enumerate() {
-        let key = operations[*offset].as_operation_ref().key().unwrap_or_default();
-        let mut body = Map::new();
-        insert_bytes(&mut body, "key", key);
-        match reported {
-            Ok((stand, done)) => {
-                stand.insert(&mut body);
-                let bytes = done.get(at).map_or(0, value_bytes);
-                if bytes <= *space {
-                    *space -= bytes;
-                    insert_result(&mut body, done.get(at));
-                } else {
-                    let failure = failed.get_or_insert_with(no_space);
-                    body.insert("error".into(), failure.body());
-                }
+    let (stand, all_done) = match reported {
+        Ok(answer) => answer,
+        Err(failure) => {
+            for offset in offsets {
+                results[*offset].failure = Some(Box::new(failure.clone()));
             }
-            Err(failure) => _ = body.insert("error".into(), failure.body()),
+            return None;
         }
-        results[*offset] = Value::Object(body);
+    };
+
+    let mut failed = None;
+    for (offset, done) in offsets.iter().zip(all_done) {
+        let result = &mut results[*offset];
+        result.stand = Some(stand);
+        match space.checked_sub(value_bytes(&done)) {
+            Some(left) => {
+                *space = left;
+                result.done = Some(done);
+            }
+            None => result.failure = Some(Box::new(failed.get_or_insert_with(no_space).clone())),
+        }
     }
     failed
 }
@@ -171,22 +222,6 @@ fn value_bytes(result: &OperationResult) -> usize {
 fn no_space() -> Failure {
     let message = "the values that the batch reads are longer than a body may be: read fewer keys at once";
     Failure::new(Code::TooLarge, message)
-}
-
-fn insert_result(body: &mut Map<String, Value>, result: Option<&OperationResult>) {
-    match result {
-        Some(OperationResult::Put { replaced }) => _ = body.insert("replaced".into(), (*replaced).into()),
-        Some(OperationResult::Deleted { existed }) => _ = body.insert("existed".into(), (*existed).into()),
-        Some(OperationResult::Value(Some(value))) => {
-            body.insert("found".into(), true.into());
-            insert_bytes(body, "value", value);
-        }
-        Some(OperationResult::Value(None)) => _ = body.insert("found".into(), false.into()),
-        _ => {
-            let failure = Failure::new(Code::Internal, "unexpected result from the node");
-            body.insert("error".into(), failure.body());
-        }
-    }
 }
 
 /// Picks the failure to report when no part of a batch is known to have succeeded. An unknown outcome ranks first, so
@@ -218,6 +253,7 @@ fn status_of(failures: &[Failure], none_done: bool) -> StatusCode {
 #[cfg(test)]
 mod tests {
     use axum::http::header::RETRY_AFTER;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::fake::{Fake, run};
@@ -267,13 +303,37 @@ mod tests {
         let value = |bytes| OperationResult::Value(Some(vec![b'v'; bytes]));
         let stand = Stand { position: ringraft_net::wire::Position { group: 0, index: 1, position: 0 }, term: 1 };
         let operations = vec![Operation::Get { key: b"k".to_vec() }; 3];
-        let (mut results, mut space) = (vec![Value::Null; 3], 100);
+        let (mut results, mut space) = (Vec::from_iter(operations.iter().map(ItemResult::unanswered)), 100);
         let reported = Ok((stand, vec![value(60), value(60), value(40)]));
-        let failure = fill(&mut results, &operations, &[0, 1, 2], &reported, &mut space).unwrap();
+        let failure = fill(&mut results, &[0, 1, 2], reported, &mut space).unwrap();
         assert_eq!((failure.code, space), (Code::TooLarge, 0));
-        let has = |member: &str| results.iter().map(|result| result.get(member).is_some()).collect::<Vec<_>>();
+        let has = |member: &str| results.iter().map(|result| json!(result).get(member).is_some()).collect::<Vec<_>>();
         assert_eq!((has("value"), has("error")), (vec![true, false, true], vec![false, true, false]));
         assert_eq!(status_of(&[failure], false), StatusCode::FAILED_DEPENDENCY);
+    }
+
+    #[test]
+    fn each_kind_of_result_has_its_members() {
+        let stand = Stand { position: ringraft_net::wire::Position { group: 2, index: 7, position: 0 }, term: 3 };
+        let operations = vec![Operation::Get { key: b"\"k".to_vec() }; 5];
+        let mut results = Vec::from_iter(operations.iter().map(ItemResult::unanswered));
+        let done = vec![
+            OperationResult::Put { replaced: true },
+            OperationResult::Deleted { existed: false },
+            OperationResult::Value(Some(vec![255])),
+            OperationResult::Value(None),
+        ];
+        fill(&mut results, &[0, 1, 2, 3], Ok((stand, done)), &mut 100);
+        fill(&mut results, &[4], Err(Failure::new(Code::Unavailable, "why")), &mut 100);
+
+        let expected = [
+            r#"{"group":2,"index":7,"key":"\"k","replaced":true,"term":3}"#,
+            r#"{"existed":false,"group":2,"index":7,"key":"\"k","term":3}"#,
+            r#"{"found":true,"group":2,"index":7,"key":"\"k","term":3,"valueBase64":"/w=="}"#,
+            r#"{"found":false,"group":2,"index":7,"key":"\"k","term":3}"#,
+            r#"{"error":{"code":"unavailable","message":"why","retryable":true},"key":"\"k"}"#,
+        ];
+        assert_eq!(serde_json::to_string(&results).unwrap(), format!("[{}]", expected.join(",")));
     }
 
     #[test]

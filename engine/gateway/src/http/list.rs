@@ -9,9 +9,10 @@ use axum::http::Uri;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ringraft_client::{KeyValue, RangeQuery};
-use serde_json::{Map, Value, json};
+use serde::ser::SerializeMap;
+use serde::{Serialize, Serializer};
 
-use super::answer::{HandlerResult, insert_bytes, json_ok};
+use super::answer::{HandlerResult, json_ok, write_bytes};
 use super::query::Query;
 use crate::auth::callers::CallerState;
 use crate::errors::Failure;
@@ -28,9 +29,10 @@ pub(super) async fn list(CallerState(state): CallerState, uri: Uri) -> HandlerRe
     let (consistency, staleness) = query.freshness()?;
     let asked = range(&query)?;
     let page = state.range(&asked, consistency, staleness).await?;
-    let items: Vec<_> = page.items.iter().map(|item| shown(item, asked.keys_only)).collect();
+
+    let items = page.items.iter().map(|pair| Listed { pair, has_value: !asked.keys_only }).collect();
     let next = page.next.map(|next| URL_SAFE_NO_PAD.encode(next));
-    Ok(json_ok(&json!({ "items": items, "next": next })))
+    Ok(json_ok(&Page { items, next }))
 }
 
 fn range(query: &Query<'_>) -> Result<RangeQuery, Failure> {
@@ -60,14 +62,27 @@ fn range(query: &Query<'_>) -> Result<RangeQuery, Failure> {
     Ok(range)
 }
 
-fn shown(item: &KeyValue, keys_only: bool) -> Value {
-    let mut body = Map::new();
-    insert_bytes(&mut body, "key", &item.key);
-    if !keys_only {
-        insert_bytes(&mut body, "value", &item.value);
+#[derive(Serialize)]
+struct Page<'a> {
+    items: Vec<Listed<'a>>,
+    next: Option<String>,
+}
+
+struct Listed<'a> {
+    pair: &'a KeyValue,
+    has_value: bool,
+}
+
+impl Serialize for Listed<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut object = serializer.serialize_map(None)?;
+        write_bytes(&mut object, "key", &self.pair.key)?;
+        if self.has_value {
+            write_bytes(&mut object, "value", &self.pair.value)?;
+        }
+        object.serialize_entry("version", &self.pair.version)?;
+        object.end()
     }
-    body.insert("version".into(), item.version.into());
-    Value::Object(body)
 }
 
 #[cfg(test)]

@@ -12,18 +12,21 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::fmt::Write;
 use std::ops::Range;
+use std::task::Poll;
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
+use futures_lite::stream::{self, Stream, StreamExt};
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use ringraft_net::range_groups::groups_of_prefix;
-use serde_json::{Map, Value};
-use tokio_stream::StreamExt;
+use serde::ser::SerializeMap;
+use serde::{Serialize, Serializer};
 
-use super::answer::{self, HandlerResult, insert_bytes};
+use super::answer::{self, HandlerResult, write_bytes};
 use super::query::Query;
 use crate::auth::callers::CallerState;
 use crate::errors::Failure;
@@ -35,6 +38,9 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
 /// Limits the overhead of ids: on average, at most this many groups are listed per event.
 const GROUPS_PER_EVENT: usize = 16;
+
+/// No further event joins a piece of the stream that has this length.
+const PIECE_BYTES: usize = 4 << 10;
 
 /// Seconds without an event before a keep-alive is sent.
 const QUIET_MAX: u32 = 10;
@@ -70,12 +76,27 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
     let start =
         if lists { WatchStart::List } else { WatchStart::From(positions.map_or(WatchFrom::Now, WatchFrom::Positions)) };
     let stream = watching::begin(&state, prefix, start, move |update| events.text(update)).await?;
-    let body = Body::from_stream(stream.map(Ok::<_, Infallible>));
+    let body = Body::from_stream(joined(stream).map(Ok::<_, Infallible>));
     let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     // Otherwise nginx holds the events back until its buffer is full.
     response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
     Ok(response)
+}
+
+/// Joins the events that are ready together, so that they share a chunk and a system call. None waits for another.
+fn joined(events: impl Stream<Item = String>) -> impl Stream<Item = String> {
+    let mut events = Box::pin(events.fuse());
+    stream::poll_fn(move |context| {
+        let first = events.poll_next(context);
+        let Poll::Ready(Some(mut piece)) = first else { return first };
+        while piece.len() < PIECE_BYTES
+            && let Poll::Ready(Some(event)) = events.poll_next(context)
+        {
+            piece.push_str(&event);
+        }
+        Poll::Ready(Some(piece))
+    })
 }
 
 /// The prefix of this cluster's event ids. It lets the gateway recognise an id from another cluster, such as an earlier
@@ -135,52 +156,86 @@ impl EventEncoder {
             }
         };
         self.quiet = 0;
-        let mut data = Map::new();
-        let name = match message {
-            Ok(message) => self.describe(message, &mut data),
-            Err(error) => {
-                data.extend(answer::object(Failure::from(error).body()));
-                "failed"
-            }
+        let (name, data) = match message {
+            Ok(message) => self.describe(&message),
+            Err(error) => ("failed", Failure::from(error).body().to_string()),
         };
         // Send the first complete id immediately, because an id guarantees nothing for groups that it omits.
         let is_complete = !self.has_all && self.positions.len() == self.groups.len();
         self.has_all |= is_complete;
         self.since_id += if is_complete { self.groups.len() } else { GROUPS_PER_EVENT };
         let id = if self.has_ids && self.since_id >= self.positions.len() { self.id() } else { String::new() };
-        Some(format!("{id}event: {name}\ndata: {}\n\n", Value::Object(data)))
+        Some([&id, "event: ", name, "\ndata: ", &data, "\n\n"].concat())
     }
 
     fn id(&mut self) -> String {
         self.since_id = 0;
-        let positions: Vec<_> = self.positions.iter().map(|(group, index)| format!("{group}:{index}")).collect();
-        if positions.is_empty() { String::from(":\n") } else { format!("id: {}-{}\n", self.mark, positions.join(",")) }
+        if self.positions.is_empty() {
+            return String::from(":\n");
+        }
+
+        let mut line = format!("id: {}", self.mark);
+        let mut separator = '-';
+        for (group, index) in &self.positions {
+            _ = write!(line, "{separator}{group}:{index}");
+            separator = ',';
+        }
+        line + "\n"
     }
 
-    fn describe(&mut self, message: WatchMessage, data: &mut Map<String, Value>) -> &'static str {
-        let (name, group, index) = match message {
-            WatchMessage::Started { group, index } if self.is_foreign => ("compacted", group, index),
-            WatchMessage::Started { group, index } => ("started", group, index),
-            WatchMessage::Compacted { group, first_index } => ("compacted", group, first_index),
-            WatchMessage::Change(Change { group, index, key, value, version }) => {
-                insert_bytes(data, "key", &key);
-                value.iter().for_each(|value| insert_bytes(data, "value", value));
-                data.insert("version".into(), version.into());
-                (if value.is_some() { "put" } else { "delete" }, group, index)
+    /// The name of a message's event, and its data.
+    fn describe(&mut self, message: &WatchMessage) -> (&'static str, String) {
+        let (name, group, index, change) = match message {
+            WatchMessage::Started { group, index } if self.is_foreign => ("compacted", *group, *index, None),
+            WatchMessage::Started { group, index } => ("started", *group, *index, None),
+            WatchMessage::Compacted { group, first_index } => ("compacted", *group, *first_index, None),
+            WatchMessage::Change(change) => {
+                let name = if change.value.is_some() { "put" } else { "delete" };
+                (name, change.group, change.index, Some(change))
             }
         };
         if self.has_ids && self.groups.contains(&group) {
             self.positions.insert(group, index);
         }
-        data.insert("group".into(), group.into());
-        data.insert("index".into(), index.into());
-        name
+        (name, serde_json::to_string(&EventData { group, index, change }).expect("all names are strings"))
+    }
+}
+
+struct EventData<'a> {
+    group: u32,
+    index: u64,
+    change: Option<&'a Change>,
+}
+
+impl Serialize for EventData<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut object = serializer.serialize_map(None)?;
+        object.serialize_entry("group", &self.group)?;
+        object.serialize_entry("index", &self.index)?;
+        if let Some(change) = self.change {
+            write_bytes(&mut object, "key", &change.key)?;
+            if let Some(value) = &change.value {
+                write_bytes(&mut object, "value", value)?;
+            }
+            object.serialize_entry("version", &change.version)?;
+        }
+        object.end()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn events_that_are_ready_together_share_a_piece_of_bounded_length() {
+        let events = stream::repeat("x".repeat(1_000)).take(7);
+        let lengths = joined(events).map(|piece| piece.len());
+        assert_eq!(Vec::from_iter(stream::block_on(lengths)), [5_000, 2_000]);
+
+        let lone = joined(stream::once(String::from("a")).chain(stream::pending()));
+        assert_eq!(stream::block_on(lone).next().as_deref(), Some("a"));
+    }
 
     fn change(group: u32, index: u64) -> WatchUpdate<'static> {
         let value = Some(b"1\n".to_vec());

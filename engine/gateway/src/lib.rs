@@ -26,6 +26,7 @@ mod errors;
 mod fake;
 pub mod grpc;
 pub mod http;
+mod http1;
 mod http2;
 mod limits;
 mod listen;

@@ -16,14 +16,6 @@ use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, HttpBody};
-use axum::http::Request;
-use axum::response::Response;
-use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::Service;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use ringraft_net::protocols::{HTTP2_BEGIN, Opening};
 use ringraft_net::socket::{self, SocketOptions};
 use ringraft_net::tls::{FIRST_BYTE, Mode, Tls, explained};
@@ -39,14 +31,13 @@ use tracing::{debug, warn};
 
 use crate::auth::callers::{ClientIdentity, RequestSource};
 use crate::auth::unverified::UnverifiedClient;
-use crate::entrance::{Answering, Entrance};
-use crate::http2;
+use crate::entrance::Entrance;
 use crate::limits::answers::ClientOutbox;
 use crate::limits::slots::{ConnectionSlot, ConnectionSlots, SlotTicket};
-use crate::request_head::HEAD_BYTES_MAX;
 use crate::settings::{OwnNode, Settings};
 use crate::state::ClientNames;
 use crate::threads::Threads;
+use crate::{http1, http2};
 
 /// Pause after an accept that failed: usually file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -87,6 +78,9 @@ impl Listener {
     }
 }
 
+/// Each connection holds a clone. Nothing is sent, so the receiver returns when all of them have ended.
+type OpenConnection = mpsc::Sender<Infallible>;
+
 /// The listeners of a gateway and their connections.
 pub(crate) struct Listeners {
     threads: Arc<Threads>,
@@ -94,7 +88,8 @@ pub(crate) struct Listeners {
     slots: Arc<ConnectionSlots>,
     settings: Arc<Settings>,
     stopped: watch::Receiver<bool>,
-    graceful: Arc<GracefulShutdown>,
+    open: OpenConnection,
+    all_closed: mpsc::Receiver<Infallible>,
     accepting: JoinSet<()>,
 }
 
@@ -106,13 +101,15 @@ impl Listeners {
         slots: Arc<ConnectionSlots>,
         stopped: watch::Receiver<bool>,
     ) -> Self {
+        let (open, all_closed) = mpsc::channel(1);
         Self {
             threads,
             node,
             slots,
             settings: Arc::new(settings.clone()),
             stopped,
-            graceful: Arc::new(GracefulShutdown::new()),
+            open,
+            all_closed,
             accepting: JoinSet::new(),
         }
     }
@@ -134,7 +131,7 @@ impl Listeners {
             for_watchers,
             slots: Arc::clone(&self.slots),
             settings: Arc::clone(&self.settings),
-            graceful: Arc::clone(&self.graceful),
+            open: self.open.clone(),
             stopped: self.stopped.clone(),
             routes: routes.into_iter().map(Arc::new).collect(),
             tls,
@@ -153,8 +150,8 @@ impl Listeners {
         while self.accepting.join_next().await.is_some() {}
         // Even without listeners, wait for the stop signal.
         let _ = self.stopped.wait_for(|stopped| *stopped).await;
-        let Ok(graceful) = Arc::try_unwrap(self.graceful) else { return };
-        if timeout(drain, graceful.shutdown()).await.is_err() {
+        drop(self.open);
+        if timeout(drain, self.all_closed.recv()).await.is_err() {
             warn!(?drain, "requests are still under way; the gateway ends without them");
         }
     }
@@ -167,7 +164,7 @@ struct Acceptor {
     for_watchers: bool,
     slots: Arc<ConnectionSlots>,
     settings: Arc<Settings>,
-    graceful: Arc<GracefulShutdown>,
+    open: OpenConnection,
     stopped: watch::Receiver<bool>,
     /// By thread.
     routes: Vec<Arc<Entrance>>,
@@ -203,9 +200,9 @@ impl Acceptor {
                     continue;
                 }
             };
-            let watcher = self.graceful.watcher();
+            let (stopped, open) = (self.stopped.clone(), self.open.clone());
             self.threads.spawn_connection(|thread| {
-                let admission = Admission { routes: Arc::clone(&self.routes[thread]), watcher, slot };
+                let admission = Admission { routes: Arc::clone(&self.routes[thread]), stopped, slot, open };
                 self.serve(stream, from, admission)
             });
         }
@@ -389,8 +386,9 @@ impl HttpSocket for TlsStream<TcpStream> {
 /// What a listener gives to a connection that it serves.
 struct Admission {
     routes: Arc<Entrance>,
-    watcher: Watcher,
+    stopped: watch::Receiver<bool>,
     slot: ConnectionSlot,
+    open: OpenConnection,
 }
 
 async fn connection<S: HttpSocket>(
@@ -400,7 +398,7 @@ async fn connection<S: HttpSocket>(
     admission: Admission,
     settings: &Arc<Settings>,
 ) -> Result<(), AnyError> {
-    let Admission { routes, watcher, mut slot } = admission;
+    let Admission { routes, mut stopped, mut slot, open: _open } = admission;
     let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
     let connection = Arc::new(ClientOutbox::new(settings));
     let unverified =
@@ -411,66 +409,36 @@ async fn connection<S: HttpSocket>(
             None => std::future::pending().await,
         }
     };
+
+    // The first request settles the ticket of the connection's slot.
     let ticket = Cell::new(Some(slot.ticket()));
     let source = Arc::new(RequestSource { identity: client, is_loopback, scheme: S::SCHEME });
-    let service = OfConnection { routes, ticket, source, outbox: Arc::clone(&connection) };
+    let outbox = Arc::clone(&connection);
+    let answer = move |request| {
+        if let Some(ticket) = ticket.take() {
+            ticket.settle();
+        }
+        routes.call(&source, &outbox, request)
+    };
+
     // Serve in a separate task, so that its many wake-ups do not poll the limit checks below. Dropping the `JoinSet`
     // ends that task.
-    let mut serving = JoinSet::new();
-    serving.spawn(serve(stream, is_http2, service, watcher, Arc::clone(settings)));
+    let mut serving = JoinSet::<Result<(), AnyError>>::new();
+    let stopped = async move { _ = stopped.wait_for(|stopped| *stopped).await };
+    let of_task = Arc::clone(settings);
+    if is_http2 {
+        serving.spawn(async move { Ok(http2::serve(stream, answer, stopped, &of_task).await?) });
+    } else {
+        serving.spawn(async move { Ok(http1::serve(stream, answer, stopped, &of_task).await?) });
+    }
     tokio::select! {
         Some(served) = serving.join_next() => served?,
         () = slot.is_displaced() => Err("the client has sent no request, and its slot is needed".into()),
         () = is_idle => Err("the client has presented neither a certificate nor a token".into()),
-        () = connection.is_stalled(settings.write_timeout) => {
+        () = connection.progress.is_stalled(settings.write_timeout) => {
             Err(format!("the client has read nothing of a response for {:?}", settings.write_timeout).into())
         }
     }
-}
-
-/// The service of one connection.
-struct OfConnection {
-    routes: Arc<Entrance>,
-    /// The ticket of the connection's slot. The first request takes the ticket and settles it.
-    ticket: Cell<Option<SlotTicket>>,
-    source: Arc<RequestSource>,
-    outbox: Arc<ClientOutbox>,
-}
-
-impl Service<Request<Incoming>> for OfConnection {
-    type Response = Response;
-    type Error = Infallible;
-    type Future = Answering;
-
-    fn call(&self, request: Request<Incoming>) -> Self::Future {
-        if let Some(ticket) = self.ticket.take() {
-            ticket.settle();
-        }
-
-        // An empty body needs no allocation.
-        let request = request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) });
-        self.routes.call(&self.source, &self.outbox, request)
-    }
-}
-
-async fn serve(
-    stream: impl HttpSocket,
-    is_http2: bool,
-    service: OfConnection,
-    watcher: Watcher,
-    settings: Arc<Settings>,
-) -> Result<(), AnyError> {
-    if is_http2 {
-        return Ok(http2::serve(stream, service, watcher, &settings).await?);
-    }
-
-    let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(settings.head_timeout);
-    // Avoid `pipeline_flush`: it copies whole responses into its buffer, however slowly the client reads.
-    // hyper allows 100 headers by default. Setting that number would cost an allocation for each request.
-    // The buffer's size alone does not bound a head: hyper accepts one that is complete when the buffer outgrows it.
-    builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
-    Ok(watcher.watch(builder.serve_connection(TokioIo::new(stream), service)).await?)
 }
 
 /// Peeks at a connection's first bytes to see whether it speaks HTTP/2.
@@ -496,6 +464,7 @@ mod tests {
     use crate::fake::{Fake, NODE, run, serve};
     use crate::grpc::proto::admin::GetNodeInfoRequest;
     use crate::grpc::proto::admin::admin_service_client::AdminServiceClient;
+    use crate::request_head::HEAD_BYTES_MAX;
 
     #[test]
     fn a_connection_that_begins_as_http2_and_goes_no_further_is_closed() {

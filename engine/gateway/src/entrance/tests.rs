@@ -197,7 +197,7 @@ fn a_write_whose_caller_has_left_at_once_does_not_reach_the_cluster() {
         call().await.unwrap();
         let before = fake.script().requests;
 
-        // hyper polls a call once before it sees that the call was reset.
+        // A call is polled once before its reset is seen.
         assert!(futures_lite::future::poll_once(call()).await.is_none());
         call().await.unwrap();
         assert_eq!(fake.script().requests, before + 1);

@@ -104,10 +104,15 @@ impl KeyCalls {
     }
 }
 
-fn decoded<M: Message + Default>(data: &[u8], bytes_max: usize) -> Option<M> {
+fn decoded<M: Message + Default>(data: &Bytes, bytes_max: usize) -> Option<M> {
     let ([0, length @ ..], message) = data.split_first_chunk::<MESSAGE_HEAD_BYTES>()? else { return None };
     let is_whole = u32::from_be_bytes(*length) as usize == message.len();
-    if is_whole && message.len() <= bytes_max { M::decode(message).ok() } else { None }
+    if !is_whole || message.len() > bytes_max {
+        return None;
+    }
+
+    // From a plain slice, prost would copy each key and value twice.
+    M::decode(data.slice(MESSAGE_HEAD_BYTES..)).ok()
 }
 
 /// The response of a call.
@@ -142,6 +147,7 @@ mod tests {
             let mut bytes = [&[0, 0, 0, 0, 2, 8, 7][..], &extra].concat();
             let is_valid = extra.is_empty() && flipped >= bytes.len();
             bytes.get_mut(flipped).into_iter().for_each(|byte| *byte ^= 0x80);
+            let bytes = Bytes::from(bytes);
             prop_assert_eq!(decoded::<u32>(&bytes, 2), is_valid.then_some(7));
             prop_assert_eq!(decoded::<u32>(&bytes, 1), None);
         }

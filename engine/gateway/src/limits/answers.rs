@@ -18,14 +18,11 @@
 //!
 //! Responses are opaque here. Streams are exempt: watches have their own limit.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::future::pending;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{Request, State as Shared};
@@ -35,10 +32,11 @@ use axum::response::{IntoResponse, Response};
 use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, timeout_at};
 
 use super::bodies::{Bodies, BodyShare, NoMemory};
+use super::progress::{Progress, ProgressMark};
 use crate::errors::{Code, Failure};
 use crate::grpc::status;
 use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
@@ -66,17 +64,7 @@ pub(crate) struct ClientOutbox {
     turn: AtomicU32,
     space: Arc<Semaphore>,
     space_max: u32,
-    leaving: Mutex<Leaving>,
-    begun: Notify,
-}
-
-/// The time of the last progress on each unsent response.
-#[derive(Debug, Default)]
-struct Leaving {
-    next: u64,
-    taken_at: BTreeMap<u64, Instant>,
-    /// The stall check has a timer running.
-    is_watched: bool,
+    pub(crate) progress: Progress,
 }
 
 impl ClientOutbox {
@@ -84,7 +72,7 @@ impl ClientOutbox {
         let space_max = units(settings.answers_bytes_max / CONNECTIONS_FULL);
         let [turns, space] = [(); 2].map(|()| Arc::new(Semaphore::new(space_max as usize)));
         let turn = AtomicU32::new(units(FIRST_BYTES).min(space_max));
-        Self { turns, turn, space, space_max, leaving: Mutex::default(), begun: Notify::new() }
+        Self { turns, turn, space, space_max, progress: Progress::default() }
     }
 
     /// Whether unsent responses take all of the connection's space.
@@ -106,33 +94,6 @@ impl ClientOutbox {
     /// Uses the size of a read's response as the estimate for the next read.
     fn has_read(&self, bytes: usize) {
         self.turn.store(units(bytes.max(READ_BYTES_MIN)).min(self.space_max), Ordering::Relaxed);
-    }
-
-    fn leaving(&self) -> MutexGuard<'_, Leaving> {
-        self.leaving.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns once a response has made no progress for `timeout`.
-    pub(crate) async fn is_stalled(&self, timeout: Duration) {
-        loop {
-            let oldest = {
-                let mut leaving = self.leaving();
-                let oldest = leaving.taken_at.values().min().copied();
-                leaving.is_watched = oldest.is_some();
-                oldest
-            };
-            match oldest.map(|taken_at| taken_at.checked_add(timeout)) {
-                Some(Some(until)) if until <= Instant::now() => return,
-                Some(Some(until)) => sleep_until(until).await,
-                Some(None) => pending().await,
-                None => {
-                    // Sleep after the notification. Most responses have been sent by the time this runs, and without
-                    // the sleep each new response would wake this task again.
-                    self.begun.notified().await;
-                    sleep(timeout).await;
-                }
-            }
-        }
     }
 }
 
@@ -496,29 +457,19 @@ fn dropped(status: StatusCode) -> Failure {
 #[derive(Debug)]
 struct Hold {
     connection: Arc<ClientOutbox>,
-    number: u64,
+    mark: ProgressMark,
     _held: (Option<OwnedSemaphorePermit>, Space),
 }
 
 impl Hold {
     fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Space) -> Arc<Self> {
-        let number = {
-            let mut leaving = connection.leaving();
-            leaving.next += 1;
-            let number = leaving.next;
-            leaving.taken_at.insert(number, Instant::now());
-            if !std::mem::replace(&mut leaving.is_watched, true) {
-                connection.begun.notify_one();
-            }
-            number
-        };
-        Arc::new(Self { connection, number, _held: (slot, space) })
+        Arc::new(Self { mark: connection.progress.begin(), connection, _held: (slot, space) })
     }
 }
 
 impl Drop for Hold {
     fn drop(&mut self) {
-        self.connection.leaving().taken_at.remove(&self.number);
+        self.connection.progress.end(&self.mark);
     }
 }
 
@@ -538,7 +489,7 @@ impl Drop for Piece {
     fn drop(&mut self) {
         // Record the progress, unless this was the last piece: dropping the `Hold` then removes the record anyway.
         if Arc::strong_count(&self.hold) > 1 {
-            self.hold.connection.leaving().taken_at.insert(self.hold.number, Instant::now());
+            self.hold.connection.progress.advance(&self.hold.mark);
         }
     }
 }

@@ -3,4 +3,5 @@
 pub(crate) mod answers;
 pub(crate) mod bodies;
 pub(crate) mod leftovers;
+mod progress;
 pub(crate) mod slots;

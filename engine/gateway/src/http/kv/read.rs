@@ -97,7 +97,7 @@ fn as_bytes(value: Bytes) -> Response<Body> {
     let content_type = if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     let mut response = answer::response(StatusCode::OK, content_type, value);
 
-    // Set the length explicitly, because over HTTP/2 hyper sends no `Content-Length` for an empty body.
+    // Set the length explicitly, because over HTTP/2 an empty body gets no `Content-Length` otherwise.
     if is_empty {
         response.headers_mut().insert(CONTENT_LENGTH, 0.into());
     }

@@ -1,6 +1,7 @@
 //! Tests with clients that read slowly or never, using real sockets and hand-built HTTP/2 frames.
 
 use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::Path;

@@ -21,6 +21,7 @@ from figures import (
     cores,
     failover,
     faults,
+    features,
     matrix,
     move,
     pages,
@@ -51,6 +52,16 @@ def build(binary: Path | None, benchmarks: list[list[str]]) -> Path:
     return binary.resolve(strict=True) if binary else CHECKOUT / os.environ.get("CARGO_TARGET_DIR", "target") / "release/ringraft"
 
 
+def print_matrix(lab: Lab, pattern: str) -> None:
+    with lab.rivals() as rivals:
+        if "valkey" not in rivals or not matrix.has_clients(lab):
+            raise Failure("the matrix needs h2load, and valkey-server, valkey-cli and valkey-benchmark of Valkey 9 or later")
+        parts = [part.measure(lab, rivals["valkey"], pattern) for part in (matrix, features)]
+    if not any(parts):
+        raise Failure(f"no load has {pattern!r} in its name")
+    print("\n\n".join(matrix.as_table(cells) for cells in parts if cells))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="a directory on the disk to measure (/var/tmp)")
@@ -59,7 +70,7 @@ def main() -> None:
     parser.add_argument("--gateway", action="store_true", help="only print the figures of HTTP and gRPC, in 10 minutes")
     parser.add_argument(
         "--matrix", nargs="?", const="", metavar="PATTERN",
-        help="only print many loads beside Valkey, the worst first, in 10 minutes; or those that match a regular expression",
+        help="only print many loads beside Valkey, the worst first, in 15 minutes; or those that match a regular expression",
     )
     parser.add_argument("--main-job", action="store_true", help="only the default benchmark, with even and with Poisson arrivals, in 4 minutes")
     parser.add_argument("--capacity", action="store_true", help="only the highest rate within 10 ms, in 3 minutes")
@@ -102,8 +113,7 @@ def main() -> None:
             print("\n\n".join(tables.measure_gateway(lab, arguments.release).values()))
             return
         if arguments.matrix is not None:
-            with lab.rivals() as rivals:
-                print(matrix.as_table(matrix.measure(lab, rivals.get("valkey"), arguments.matrix)))
+            print_matrix(lab, arguments.matrix)
             return
         blocks = size.measure(lab, arguments.release) if arguments.size else measure(lab)
         if not blocks:  # a warning has said why

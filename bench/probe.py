@@ -6,6 +6,8 @@
     bench/probe.py wrk PID,... ARGUMENT...                its rate, and the CPU of those servers per request
     bench/probe.py h2load PID,... ARGUMENT...             the same, for gRPC calls
     bench/probe.py entries BINARY ENDPOINTS ARGUMENT...   `ringraft bench`, and the log entries per put
+    bench/probe.py timed COUNT SCRIPT BEFORE              the rate of a shell script that does COUNT things, after another one
+    bench/probe.py handovers PORT CLIENTS COUNT           the rate at which Redis clients pass on the one member of a list
 """
 
 import csv
@@ -13,9 +15,12 @@ import json
 import os
 import re
 import resource
+import socket
 import subprocess
 import sys
+import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -76,7 +81,32 @@ def entries(binary: str, endpoints: str, *arguments: str) -> Report:
     return report | {"entries_per_put": (count() - before) / report["operations"]}
 
 
-PROBES: dict[str, Callable[..., Report]] = {"entries": entries}
+def timed(count: str, script: str, before: str) -> Report:
+    output("sh", "-c", before)
+
+    began = time.monotonic()
+    # With a timeout of its own, `run` would look for the end only every few milliseconds.
+    subprocess.run(["timeout", "300", "sh", "-c", script], check=True, stdout=subprocess.DEVNULL)
+    return {"achieved_ops_s": int(count) / (time.monotonic() - began)}
+
+
+def handovers(port: str, clients: str, count: str) -> Report:
+    turns = int(count) // int(clients)
+
+    def hold(_: int) -> None:
+        with socket.create_connection(("127.0.0.1", int(port)), 60) as connection, connection.makefile("rb") as replies:
+            for command, expected in ((b"BLPOP token 0", b"*2\r\n$5\r\ntoken\r\n$4\r\nfree\r\n"), (b"LPUSH token free", b":1\r\n")) * turns:
+                connection.sendall(command + b"\r\n")
+                if (reply := replies.read(len(expected))) != expected:
+                    raise OSError(f"the reply to {command!r} begins with {reply!r}")
+
+    began = time.monotonic()
+    with ThreadPoolExecutor(int(clients)) as threads:
+        list(threads.map(hold, range(int(clients))))
+    return {"achieved_ops_s": turns * int(clients) / (time.monotonic() - began)}
+
+
+PROBES: dict[str, Callable[..., Report]] = {"entries": entries, "timed": timed, "handovers": handovers}
 PROBES |= {program: partial(benchmark, program) for program in ("redis-benchmark", "valkey-benchmark")}
 PROBES |= {program: partial(http_load, program) for program in ("wrk", "h2load")}
 

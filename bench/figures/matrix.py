@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from .lab import PROBE, Cluster, Command, Failure, Lab, free_port
 from .pages import number, ratio, table
 
+PROGRAMS = ("valkey-benchmark", "valkey-cli", "h2load")
 ROUNDS = 3
 KEYS = 10_000
 MIXES = {"puts": 0, "gets": 100, "half gets": 50}
@@ -94,13 +95,11 @@ def secure_port(lab: Lab, port: str, cluster: Cluster) -> str:
 
 def has_clients(lab: Lab) -> bool:
     """An older valkey-benchmark sends no sequences of commands."""
-    return all(map(shutil.which, ("valkey-benchmark", "valkey-cli"))) and "__rand_1st__" in lab.run(["valkey-benchmark", "--help"])
+    return all(map(shutil.which, PROGRAMS)) and "__rand_1st__" in lab.run(["valkey-benchmark", "--help"])
 
 
-def measure(lab: Lab, valkey: str | None, pattern: str = "") -> list[Cell]:
+def measure(lab: Lab, valkey: str, pattern: str = "") -> list[Cell]:
     """The results of the loads whose name matches, the worst first."""
-    if valkey is None or not has_clients(lab):
-        raise Failure("the matrix needs valkey-server, valkey-cli and valkey-benchmark, of Valkey 9 or later")
     cells, port = [], valkey.rsplit(":", 1)[1]
     clusters: dict[tuple[int, bool], Cluster] = {}
     fill = f"valkey-benchmark -t set -d 128 -c 8 -P 32 --sequential -r {KEYS} -n {KEYS}"
@@ -130,8 +129,6 @@ def measure(lab: Lab, valkey: str | None, pattern: str = "") -> list[Cell]:
                 rival = f"{certificate(clusters[6, True])} -p {secure_port(lab, port, clusters[6, True])}"
             runs = lab.in_turns({name: f"{at} {load.flags}" for name, at in (systems | {"": rival}).items()}, ROUNDS, program)
             cells += [(runs[name].over(runs[""]), name, runs[name].rate, runs[""].rate) for name in systems]
-    if not cells:
-        raise Failure(f"no load has {pattern!r} in its name")
     return sorted(cells)
 
 
@@ -143,10 +140,10 @@ def as_table(cells: list[Cell]) -> str:
 def summary(cells: list[Cell]) -> str:
     """The block of results.md. `cells` is empty if the matrix could not be measured."""
     if not cells:
-        return "This needs Valkey 9 and its `valkey-benchmark`."
+        return "This needs Valkey 9, its `valkey-benchmark`, and `h2load`."
     return (
         f"`bench/performance.py --matrix`, {ROUNDS} rounds. "
         f"Of {len(cells)} loads, ringraft is ahead of Valkey in {sum(cell[0] >= 1 for cell in cells)}, and the median ratio is "
-        f"{cells[len(cells) // 2][0]:.2f}. These reach at most 0.5, in operations per second:\n\n"
+        f"{cells[len(cells) // 2][0]:.2f}. These reach at most 0.5, per second:\n\n"
         f"{as_table([cell for cell in cells if cell[0] < 0.5])}"
     )

@@ -15,6 +15,7 @@ from . import (
     cores,
     failover,
     faults,
+    features,
     gateway,
     losses,
     matrix,
@@ -98,6 +99,7 @@ def measure(lab: Lab) -> dict[str, str]:
             blocks["sweep"] = sweep(lab, clusters["three nodes, 1 group"], rivals)
         cells = matrix.measure(lab, rivals["valkey"]) if "valkey" in rivals and matrix.has_clients(lab) else []
         blocks["matrix"] = matrix.summary(cells)
+        blocks["features"] = matrix.summary(features.measure(lab, rivals["valkey"]) if cells else [])
         blocks["losses"] = losses.summary(runs, cells, name) if name in rivals else "This needs Valkey or Redis."
         blocks["variants"] = variants(lab, rivals)
     blocks["protocols"] = protocols(lab)

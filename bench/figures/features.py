@@ -78,7 +78,7 @@ class Clients:
         return [PROBE, "valkey-benchmark", str(self.lab.size(requests, 2 * CLIENTS)), *flags, "--", *words]
 
     def http(self, path: str, body: object = None) -> Command:
-        post = ["-H", "content-type:application/json", "-d", self.file(json.dumps(body))] if body else []
+        post: Command = ["-H", "content-type:application/json", "-d", self.file(json.dumps(body))] if body else []
         return self.h2load(["--h1", f"-c{CLIENTS}", *post], path)
 
     def grpc(self, method: str, message: bytes) -> Command:

@@ -51,6 +51,9 @@ struct Call {
     is_grpc: bool,
 }
 
+/// The body of a response whose head is sent, unless it is empty, and the stream for it.
+type UnsentBody = (Option<Body>, SendStream<Bytes>);
+
 impl Call {
     async fn respond(&mut self) -> Result<(), h2::Error> {
         let (mut body, mut stream) = poll_fn(|context| self.poll_head(context)).await?;
@@ -80,8 +83,8 @@ impl Call {
         Ok(())
     }
 
-    /// Sends the head of the response when the handler has it. Returns the body, unless that is empty.
-    fn poll_head(&mut self, context: &mut Context<'_>) -> Poll<Result<(Option<Body>, SendStream<Bytes>), h2::Error>> {
+    /// Sends the head of the response when the handler has it.
+    fn poll_head(&mut self, context: &mut Context<'_>) -> Poll<Result<UnsentBody, h2::Error>> {
         let Poll::Ready(Ok(response)) = Pin::new(&mut self.answering).poll(context) else {
             return self.reply.poll_reset(context).map(|reason| Err(reason?.into()));
         };

@@ -7,8 +7,7 @@ use ringraft_net::redis::{Answer, reply};
 use ringraft_net::wire::{OperationRef, Outcome};
 use ringraft_raft::GroupId;
 
-use super::data::{DataRequest, Destination, SlotError};
-use super::early;
+use super::data::{BEHIND_FAILURE, DataRequest, Destination, SlotError};
 use super::port::{RedisPort, Responder};
 use super::script_runs::ScriptRunner;
 use super::session::RedisSession;
@@ -16,9 +15,6 @@ use crate::group::Group;
 use crate::ports::clients::{Awaits, ConnectionId, OpenRequest, Path, ReplyQueue, Requester, SHARE_MAX, Then};
 use crate::shard::requests::batch::{RequestBatch, reply_size};
 use crate::shard::requests::waiting::WaitingRequests;
-
-/// The error for a command whose pipeline has failed: an earlier command was refused after waiting.
-pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
 
 /// What has become of a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -113,12 +109,6 @@ impl Connection<'_> {
             Err(error) => return self.refuse(&error.to_string()),
         };
         let group = self.shard.group_of(slot);
-        if then == Then::Reply && early::try_answer(self, asked, slot, group) {
-            // The group has a leader again. At its next election, the connection waits anew (`Self::redirect`).
-            self.session.leaderless.take_if(|(of, _)| *of == group);
-            return Next::Taken;
-        }
-
         let replica = self.shard.groups.get(group);
         let cost_of = |operation| replica.map_or(0, |replica| replica.state.machine().cost_of(operation) as u64);
         let cost_bytes = asked.operations.iter().map(cost_of).sum();

@@ -14,6 +14,9 @@ use ringraft_raft::GroupId;
 use crate::ports::clients::{OpenRequest, Path, ReplyQueue, Then};
 use crate::shard::requests::batch::RequestBatch;
 
+/// The error for a command whose pipeline has failed: an earlier command was refused after waiting.
+pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
+
 /// Why a command has no slot. The text is its reply.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SlotError {

@@ -23,7 +23,6 @@
 
 use ringraft_net::redis::commands::Class;
 use ringraft_net::wire::{self, Consistency, OperationRef, RequestClass, RequestRef};
-use ringraft_raft::GroupId;
 
 use super::connection::Connection;
 use super::data::DataRequest;
@@ -32,12 +31,15 @@ use crate::ports::clients::{OpenRequest, Path, Then};
 use crate::shard::requests::admission::is_reserved;
 use crate::shard::requests::batch::reply_size;
 
-/// Answers a command on `slot` as an early read. Returns `false`, and changes nothing, if it cannot be one.
+/// Answers a command as an early read. Returns `false`, and changes nothing, if it cannot be one.
 #[inline]
-pub(super) fn try_answer(client: &mut Connection<'_>, asked: &DataRequest<'_>, slot: u16, group: GroupId) -> bool {
+pub(super) fn try_answer(client: &mut Connection<'_>, asked: &DataRequest<'_>) -> bool {
     if asked.class != Class::Read || !client.expects_early_reads() || client.queue.is_failing() {
         return false;
     }
+
+    let Ok(slot) = asked.slot() else { return false };
+    let group = client.shard.group_of(slot);
     let Some(replica) = client.shard.groups.get(group).filter(|replica| has_all_writes(replica)) else { return false };
     let operations: &[OperationRef<'_>] = &asked.operations;
     let request_bytes = request_bytes(client, operations);
@@ -82,6 +84,9 @@ pub(super) fn try_answer(client: &mut Connection<'_>, asked: &DataRequest<'_>, s
     };
     let correlation = client.queue.begin_early(request, reply);
     client.batch.early_reads.push((group, correlation));
+
+    // The group has a leader again. At its next election, the connection waits anew (`Connection::redirect`).
+    client.session.leaderless.take_if(|(of, _)| *of == group);
     true
 }
 

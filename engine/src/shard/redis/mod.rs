@@ -236,7 +236,10 @@ impl Commands {
             CommandAction::Keys(command) if command.is_about_group() => {
                 groups::ask(client, command, words, &mut self.masters)
             }
-            CommandAction::Keys(command) => client.ask(&data::ask(command, words), Then::Reply),
+            CommandAction::Keys(command) => {
+                let asked = data::ask(command, words);
+                if early::try_answer(client, &asked) { Next::Taken } else { client.ask(&asked, Then::Reply) }
+            }
             CommandAction::Script(_) if !client.shard.settings.live.runs_scripts => {
                 client.refuse("ERR this node runs no scripts: its setting `scripts` is off")
             }

@@ -18,7 +18,7 @@ use ringraft_net::redis::{Value, commands, error_of, reply, respell};
 use ringraft_net::wire::{Consistency, Operation, OperationRef, Outcome, OutcomeRef};
 use ringraft_scripts::{Interpreter, Script};
 
-use super::connection::BEHIND_FAILURE;
+use super::data::BEHIND_FAILURE;
 use super::port::{RedisAction, RedisPort};
 use super::script_time::ScriptTime;
 use super::table::{CommandAction, Here, find};

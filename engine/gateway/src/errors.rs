@@ -21,7 +21,7 @@ pub enum Code {
     KeyNotFound,
     /// The route does not know the method.
     MethodNotAllowed,
-    /// The body is longer than is allowed.
+    /// The body, or what the request reads, is longer than is allowed.
     TooLarge,
     /// The body did not come in time.
     RequestTimeout,
@@ -127,6 +127,7 @@ impl From<ExplainedError> for Failure {
         let code = match &explained.error {
             error if error.is_outcome_unknown() => Code::OutcomeUnknown,
             ClientError::Overloaded { .. } => Code::Overloaded,
+            ClientError::BadRequest { message } if message == wire::ANSWER_TOO_LARGE => Code::TooLarge,
             ClientError::BadRequest { .. } => Code::BadRequest,
             error @ ClientError::Refused { .. } if !error.is_retryable() => Code::Internal,
             _ => Code::Unavailable,

@@ -9,13 +9,13 @@
 //! After a failed comparison the answer has `Compared {swapped: false, current}` at its position, with the value it
 //! saw, or `ComparedVersion` with the version, and `NotApplied` at all others.
 
-use ringraft_net::wire::{ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
+use ringraft_net::wire::{ANSWER_TOO_LARGE, ArchivedRequest, OperationRef, OperationResult, OperationResultRef};
 
 use super::store::{Item, Store};
 
 /// Why a request of several operations had no effect and has no results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the results of this request do not fit in one reply; ask for fewer keys at once")]
+#[error("{ANSWER_TOO_LARGE}")]
 pub(super) struct AnswerTooLarge;
 
 /// A key's previous item, kept for undoing a change.

@@ -79,9 +79,9 @@ pub use repair::{
     view_repair_question,
 };
 pub use reply::{
-    ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, Lack, OUT_OF_MEMORY,
-    OperationResult, OperationResultRef, Outcome, OutcomeRef, Position, Reply, ReplyRef, append_done, is_out_of_room,
-    view_reply,
+    ANSWER_TOO_LARGE, ArchivedOperationResult, ArchivedOutcome, ArchivedPosition, ArchivedReply, DISK_FULL, Lack,
+    OUT_OF_MEMORY, OperationResult, OperationResultRef, Outcome, OutcomeRef, Position, Reply, ReplyRef, append_done,
+    is_out_of_room, view_reply,
 };
 pub use report::{
     REPORT_GROUPS_MAX, Report, ReportedGroup, TRANSFER_WISH_BYTES, TransferWish, view_report, view_transfer_wish,

@@ -136,6 +136,10 @@ pub const DISK_FULL: &str =
 /// The start of the message of `Outcome::Unavailable` when a node has used up its memory budget.
 pub const OUT_OF_MEMORY: &str = "out of memory: ";
 
+/// The message of [`OutcomeRef::BadRequest`] when the values that a request reads exceed one reply. The gateway matches
+/// this exact text.
+pub const ANSWER_TOO_LARGE: &str = "the results of this request do not fit in one reply; ask for fewer keys at once";
+
 /// What a node has lacked for a write that it has refused. The write had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

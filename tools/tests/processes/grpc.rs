@@ -384,3 +384,47 @@ fn a_call_fails_if_none_of_its_commands_was_done() {
         assert!(partly.into_inner().applied);
     });
 }
+
+#[test]
+fn a_stopping_node_ends_its_watches_with_an_error() {
+    let mut cluster = start(2);
+    block_on(async {
+        let mut watches = Vec::new();
+        for list in [false, true] {
+            let request = WatchRequest { prefix: "w/".into(), list, ..WatchRequest::default() };
+            watches.push(kv(&cluster, 1).watch(request).await.expect("a watch").into_inner());
+        }
+        cluster.signal(1, Signal::TERM).expect("a node that runs");
+
+        for mut watch in watches {
+            let status = loop {
+                match tokio::time::timeout(START_TIMEOUT, watch.message()).await.expect("an end in time") {
+                    Ok(message) => assert!(message.is_some(), "the watch has ended with OK"),
+                    Err(status) => break status,
+                }
+            };
+            assert_eq!(
+                (status.code(), trailer(&status, "ringraft-retryable")),
+                (Code::Unavailable, "true"),
+                "{status}"
+            );
+        }
+    });
+}
+
+#[test]
+fn a_batch_that_reads_too_much_of_one_group_is_too_large() {
+    let cluster = start(1);
+    block_on(async {
+        let mut node = kv(&cluster, 1);
+        node.put(put("large", &"v".repeat(1 << 20))).await.expect("an answer");
+
+        let request = GetBatchRequest { keys: vec![b"large".to_vec(); 5], ..GetBatchRequest::default() };
+        let items = node.get_batch(request).await.expect("an answer").into_inner().items;
+        assert_eq!(items.len(), 5);
+        for item in items {
+            let Some(get_batch_response::item::Result::Error(error)) = item.result else { panic!("a value") };
+            assert_eq!(error.reason, "TOO_LARGE", "{error:?}");
+        }
+    });
+}

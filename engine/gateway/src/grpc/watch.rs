@@ -1,16 +1,20 @@
 //! Watch events as a gRPC stream.
+//!
+//! Invariant: a watch never ends with `OK`, because clients resume it only after an error.
 
 use std::collections::BTreeMap;
+use std::iter::once_with;
 use std::pin::Pin;
 
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
-use tokio_stream::Stream;
+use tokio_stream::{Stream, StreamExt, iter};
 use tonic::Status;
 
 use super::call::CallContext;
 use super::proto::kv::watch_response;
 use super::proto::kv::{Complete, Event, GroupIndex, Reset, WatchRequest, WatchResponse};
 use super::status::{self, Problem};
+use crate::errors::{Code, Failure};
 use crate::watching::{self, WatchStart, WatchUpdate};
 
 /// The response stream of a watch.
@@ -35,7 +39,11 @@ pub(super) async fn begin(call: &CallContext, message: WatchRequest) -> Result<W
         WatchUpdate::Time(..) => None,
     };
     let begun = watching::begin(&call.state, message.prefix, start, shape).await;
-    Ok(Box::pin(begun.map_err(|error| Status::from(Problem::from(error)))?))
+    let responses = begun.map_err(|error| Status::from(Problem::from(error)))?;
+
+    // After an error tonic reads no further, so only a watch that its node has ended gets this one.
+    let stopped = || Err(status::of(Failure::new(Code::Unavailable, "this node stops: resume the watch at another")));
+    Ok(Box::pin(responses.chain(iter(once_with(stopped)))))
 }
 
 /// Where the watch begins in each group.

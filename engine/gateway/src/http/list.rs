@@ -54,10 +54,7 @@ fn range(query: &Query<'_>) -> Result<RangeQuery, Failure> {
             cursor.map_err(|_| Failure::bad_request("invalid cursor: expected the \"next\" value of a page"))?;
         range.start = range.start.max(cursor);
     }
-    range.limit = match query.number("limit", LIMIT_MAX)? {
-        Some(0) => return Err(Failure::bad_request("limit must be at least 1")),
-        limit => limit.map_or(LIMIT, |limit| u32::try_from(limit).unwrap_or(LIMIT)),
-    };
+    range.limit = query.number("limit", 1..=LIMIT_MAX)?.map_or(LIMIT, |limit| u32::try_from(limit).unwrap_or(LIMIT));
     range.keys_only = query.switch("keys_only")?;
     Ok(range)
 }

@@ -74,7 +74,7 @@ fn text(failure: &Failure) -> Response<Body> {
 }
 
 async fn record(Shared(profiles): Shared<Profiles>, uri: Uri) -> HandlerResult {
-    let seconds = Query::of(&uri, &["seconds"])?.number("seconds", SECONDS_MAX)?.filter(|seconds| *seconds > 0);
+    let seconds = Query::of(&uri, &["seconds"])?.number("seconds", 0..=SECONDS_MAX)?.filter(|seconds| *seconds > 0);
     let seconds = seconds.unwrap_or(SECONDS);
     let Ok(one) = profiles.cpu_under_way.try_lock_owned() else {
         return Err(Failure::new(Code::Overloaded, "another profile is being recorded: try again when it is done"));

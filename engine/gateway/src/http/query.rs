@@ -4,6 +4,7 @@
 //! and is never ignored.
 
 use std::borrow::Cow;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -53,13 +54,16 @@ impl<'a> Query<'a> {
         self.bytes(name).map(text).transpose()
     }
 
-    /// A parameter that is a number, at most `max`.
-    pub(super) fn number(&self, name: &str, max: u64) -> Result<Option<u64>, Failure> {
+    /// A parameter that is a number in the `allowed` range.
+    pub(super) fn number(&self, name: &str, allowed: RangeInclusive<u64>) -> Result<Option<u64>, Failure> {
         let Some(text) = self.text(name)? else { return Ok(None) };
         let is_digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
         match u64::from_str(text) {
-            Ok(number) if is_digits && number <= max => Ok(Some(number)),
-            _ => Err(Failure::bad_request(format!("invalid {name} {text:?}: expected an integer from 0 to {max}"))),
+            Ok(number) if is_digits && allowed.contains(&number) => Ok(Some(number)),
+            _ => {
+                let (min, max) = allowed.into_inner();
+                Err(Failure::bad_request(format!("invalid {name} {text:?}: expected an integer from {min} to {max}")))
+            }
         }
     }
 
@@ -77,7 +81,7 @@ impl<'a> Query<'a> {
         let name = self.text("consistency")?.unwrap_or("linearizable");
         let consistency = Consistency::from_str(name)
             .map_err(|error| Failure::bad_request(format!("consistency = {name:?}: {error}")))?;
-        let staleness = self.number("max_staleness_ms", u64::from(u32::MAX))?.unwrap_or(0);
+        let staleness = self.number("max_staleness_ms", 0..=u64::from(u32::MAX))?.unwrap_or(0);
         if staleness != 0 && consistency != Consistency::Stale {
             return Err(Failure::bad_request("max_staleness_ms requires consistency=stale"));
         }
@@ -86,10 +90,7 @@ impl<'a> Query<'a> {
 
     /// How long the cluster may take.
     pub(super) fn timeout(&self) -> Result<Option<Duration>, Failure> {
-        match self.number("timeout_ms", 3_600_000)? {
-            Some(0) => Err(Failure::bad_request("timeout_ms must be at least 1")),
-            timeout => Ok(timeout.map(Duration::from_millis)),
-        }
+        Ok(self.number("timeout_ms", 1..=3_600_000)?.map(Duration::from_millis))
     }
 }
 
@@ -128,9 +129,9 @@ mod tests {
     fn parameters_are_bytes_known_and_given_once() {
         let found = query("key=a%2Fb+%ff&limit=5", &["key", "limit"]).unwrap();
         assert_eq!(found.bytes("key"), Some(&b"a/b \xff"[..]));
-        assert_eq!((found.number("limit", 9), found.number("other", 9)), (Ok(Some(5)), Ok(None)));
+        assert_eq!((found.number("limit", 1..=9), found.number("other", 1..=9)), (Ok(Some(5)), Ok(None)));
         assert!(found.text("key").is_err());
-        assert!(found.number("limit", 4).is_err());
+        assert!(found.number("limit", 1..=4).is_err() && found.number("limit", 6..=9).is_err());
         for text in ["other=1", "key=%2", "key=%zz", "key=%+1", "limit=1&limit=2"] {
             assert!(query(text, &["key", "limit"]).is_err(), "{text}");
         }
@@ -140,7 +141,7 @@ mod tests {
     #[test]
     fn numbers_and_switches_are_read_strictly() {
         for text in ["limit=", "limit=-1", "limit=%2B1", "limit=1.5", "limit=99999999999999999999"] {
-            assert!(query(text, &["limit"]).unwrap().number("limit", u64::MAX).is_err(), "{text}");
+            assert!(query(text, &["limit"]).unwrap().number("limit", 0..=u64::MAX).is_err(), "{text}");
         }
         let switch = |text| query(text, &["keys_only"]).unwrap().switch("keys_only");
         assert_eq!((switch(""), switch("keys_only=false"), switch("keys_only=true")), (Ok(false), Ok(false), Ok(true)));

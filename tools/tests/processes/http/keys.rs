@@ -106,6 +106,23 @@ fn batches_and_listings_span_groups() {
 }
 
 #[test]
+fn a_batch_that_reads_too_much_of_one_group_is_too_large() {
+    let cluster = cluster(&Shape { groups: 1, ..shape(1) });
+    let address = http(&cluster, 1);
+    call(&address, "PUT /kv/large", &[RAW], &vec![b'v'; 1 << 20]).ok();
+
+    // With a write, the request takes another way: through the log.
+    let reads = vec![json!({ "op": "get", "key": "large" }); 5];
+    let with_write = [&reads[..], &[json!({ "op": "put", "key": "small", "value": "v" })]].concat();
+    for operations in [reads, with_write] {
+        let reply = send(&address, "POST /batch", &json!({ "operations": operations }));
+        assert_eq!(reply.status, 413);
+        assert!(reply.json()["results"].as_array().unwrap().iter().all(|row| row["error"]["code"] == "too_large"));
+    }
+    assert_eq!(get(&address, "/kv/small").status, 404);
+}
+
+#[test]
 fn every_consistency_reads_at_every_node() {
     let cluster = three();
     let put = send(&http(&cluster, 1), "PUT /kv/k", &json!({ "value": "v" })).ok();

@@ -86,10 +86,7 @@ impl KeyWrite {
 
         let query = Query::of(uri, if is_delete { &KNOWN[..1] } else { &KNOWN })?;
         let time_left = query.timeout()?.unwrap_or(state.settings().request_timeout);
-        let ttl_ms = query.number("ttl_ms", TTL_MS_MAX)?;
-        if ttl_ms == Some(0) {
-            return Err(Failure::bad_request("ttl_ms must be at least 1; without it the key stays"));
-        }
+        let ttl_ms = query.number("ttl_ms", 1..=TTL_MS_MAX)?;
         let ttl = commands::ttl(ttl_ms, query.switch("keep_ttl")?)?;
 
         let condition = Condition::of(headers)?;

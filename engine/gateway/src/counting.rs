@@ -5,12 +5,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::http::{Method, Request};
-use axum::response::Response;
+use axum::http::{Method, Response, StatusCode};
 use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
-use tonic::Code;
+use tonic::{Code, Status};
 
-use crate::request_head::{BATCH, is_grpc, is_read, is_stream};
+use crate::request_head::{BATCH, Head, Headers, is_grpc, is_read, is_stream};
 use crate::settings::OwnNode;
 
 /// A request that is counted when this is dropped.
@@ -24,13 +23,13 @@ pub(crate) struct CountedRequest {
 
 impl CountedRequest {
     /// `None` for watches, probes and the requests of operators.
-    pub(crate) fn of<B>(request: &Request<B>, node: &Arc<OwnNode>) -> Option<Self> {
-        let path = request.uri().path();
+    pub(crate) fn of(head: &Head<'_, impl Headers>, node: &Arc<OwnNode>) -> Option<Self> {
+        let path = head.path;
         let is_for_keys = path.starts_with("/kv") && !is_stream(path) || [BATCH, "/commands"].contains(&path);
-        let reads = matches!(*request.method(), Method::GET | Method::HEAD) || is_read(path);
+        let reads = matches!(*head.method, Method::GET | Method::HEAD) || is_read(path);
         is_for_keys.then(|| Self {
             node: Arc::clone(node),
-            protocol: if is_grpc(request.headers()) { RequestProtocol::Grpc } else { RequestProtocol::Http },
+            protocol: if is_grpc(head.headers) { RequestProtocol::Grpc } else { RequestProtocol::Http },
             kind: if reads { RequestTime::Read } else { RequestTime::Write },
             began: Instant::now(),
             end: RequestEnd::Failed,
@@ -39,9 +38,14 @@ impl CountedRequest {
 
     /// Records the outcome from the response head. A failed gRPC call has no message, so its status is in the headers
     /// and not in the trailers.
-    pub(crate) fn answered(mut self, response: &Response) {
-        let code = response.headers().get("grpc-status").map(|code| Code::from_bytes(code.as_bytes()));
-        self.end = match (code, response.status().as_u16()) {
+    pub(crate) fn answered<B>(self, response: &Response<B>) {
+        let code = response.headers().get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes()));
+        self.ended(code, response.status());
+    }
+
+    /// Records the outcome from the `code` of a failed gRPC call, or else from the HTTP status.
+    pub(crate) fn ended(mut self, code: Option<Code>, status: StatusCode) {
+        self.end = match (code, status.as_u16()) {
             (Some(Code::Ok | Code::NotFound | Code::FailedPrecondition), _)
             | (None, 200..300 | 304 | 404 | 412 | 422) => RequestEnd::Done,
             (Some(Code::InvalidArgument | Code::Unauthenticated | Code::PermissionDenied | Code::Unimplemented), _) => {

@@ -1,15 +1,19 @@
 //! The way of a request from its connection to its handler.
 //!
 //! ```text
-//!   /kv/{key}, KVService ─────────────┐
-//!                                     ├─▶ guards ─▶ limits of its lane ─▶ handler
-//!   any other path ─────▶ the router ─┘
+//!   whole, and for one key ─────────▶ `client.rs` ──────────────────────────┐
+//!   other /kv/{key}, KVService ─────┐                                       ├─▶ handler
+//!                                   ├─▶ guards ─▶ limits of its lane ───────┘
+//!   any other path ───▶ the router ─┘
 //! ```
 //! The router clones its layers for each request, which costs more than the handler of a put. So requests for keys skip it.
 //!
 //! Invariants:
-//! - Every request passes [`Guards::pass`]: metrics, traces, credentials, `Host` and `Origin`, and the draining of its body.
+//! - Every request but a whole one passes [`Guards::pass`]: metrics, traces, credentials, `Host` and `Origin`, and the
+//!   draining of its body.
 //! - A request that is refused there takes neither a permit nor memory for its body.
+
+mod client;
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -17,11 +21,13 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use axum::Router;
+use axum::body::HttpBody;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use tower::Service;
 
+pub(crate) use self::client::ClientEntrance;
 use crate::auth::callers::{self, RequestSource};
 use crate::auth::origin;
 use crate::counting::CountedRequest;
@@ -29,6 +35,7 @@ use crate::grpc::keys::{self, KeyCalls};
 use crate::http::{self, kv};
 use crate::limits::answers::{ClientOutbox, Handling, answered};
 use crate::limits::leftovers::Leftovers;
+use crate::request_head::{Head, is_grpc};
 use crate::settings::OwnNode;
 use crate::state::GatewayState;
 use crate::telemetry::{Spans, TracedRequest};
@@ -90,13 +97,13 @@ impl Guards {
         handle: impl FnOnce(Request) -> Handling,
     ) -> Answering {
         let settings = self.state.settings();
-        let counted = CountedRequest::of(&request, &self.node);
+        let counted = CountedRequest::of(&Head::of(&request), &self.node);
         let traced =
             self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &mut request, route, source.scheme));
         let leftovers = Leftovers::of(&mut request, settings);
 
         let refusal = callers::refusal(&request, &source.identity, &self.state)
-            .or_else(|| origin::refusal(&request, source, settings).map(IntoResponse::into_response));
+            .or_else(|| origin::refusal(&Head::of(&request), source, settings).map(IntoResponse::into_response));
         let handling = match refusal {
             Some(refusal) => answered(refusal),
             None => handle(request),
@@ -151,9 +158,10 @@ impl Entrance {
         // The router's way also serves a connection that has no space for responses, so no other way need wait for it.
         if !outbox.is_full() {
             let state = &self.guards.state;
-            if self.has_http_keys && kv::is_direct(&request) {
+            let has_body = !request.body().is_end_stream();
+            if self.has_http_keys && kv::is_direct(request.method(), request.uri().path(), has_body) {
                 return self.guards.pass(&source, Some(kv::ROUTE), request, |request| {
-                    match state.http_lane().admit(Arc::clone(outbox), request.headers()) {
+                    match state.http_lane().admit(Arc::clone(outbox), is_grpc(request.headers())) {
                         Ok(admitted) => kv::answer(state, &source, admitted, request),
                         Err(refusal) => answered(*refusal),
                     }
@@ -163,7 +171,7 @@ impl Entrance {
                 && request.uri().path().starts_with(keys::PREFIX)
             {
                 return self.guards.pass(&source, Some(keys::ROUTE), request, |request| {
-                    match state.grpc_lane().admit(Arc::clone(outbox), request.headers()) {
+                    match state.grpc_lane().admit(Arc::clone(outbox), is_grpc(request.headers())) {
                         Ok(admitted) => calls.answer(&source, admitted, request),
                         Err(refusal) => answered(*refusal),
                     }

@@ -1,10 +1,16 @@
 //! Serves one HTTP/1.1 connection.
 //!
+//! It begins on the short way (`whole.rs`), which knows only whole requests for one key. The first other request moves the
+//! connection to hyper, where it stays.
+//!
 //! Invariants:
 //! - The connection is closed if the head of its next request does not arrive in time.
 //! - When the gateway stops, the connection closes after its current request.
 
-use std::io::{self, IoSlice};
+mod text;
+mod whole;
+
+use std::io::{self, Cursor, IoSlice};
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 
@@ -15,19 +21,33 @@ use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::sync::watch;
 
-use crate::entrance::Answering;
+use crate::entrance::ClientEntrance;
 use crate::request_head::HEAD_BYTES_MAX;
 use crate::settings::Settings;
 
 /// A head and a body that together have at most this length are copied into one piece.
 const JOINED_BYTES_MAX: usize = 1 << 10;
 
-/// Serves the connection until it ends. `stopped` returns when the gateway stops.
+/// Serves the connection until it ends. `stopped` turns true when the gateway stops.
 pub(crate) async fn serve(
+    mut socket: impl AsyncRead + AsyncWrite + Unpin,
+    mut entrance: ClientEntrance,
+    stopped: watch::Receiver<bool>,
+    settings: &Settings,
+) -> io::Result<()> {
+    let Some(unread) = whole::serve(&mut socket, &mut entrance, &stopped, settings).await? else { return Ok(()) };
+
+    // Boxed, so that a connection on the short way has no space for hyper's state between its own.
+    let socket = JoiningSocket { socket, unread: Some(Cursor::new(unread)) };
+    Box::pin(serve_any(socket, entrance, stopped, settings)).await.map_err(io::Error::other)
+}
+
+async fn serve_any(
     socket: impl AsyncRead + AsyncWrite + Unpin,
-    answer: impl Fn(Request) -> Answering,
-    stopped: impl Future<Output = ()>,
+    entrance: ClientEntrance,
+    mut stopped: watch::Receiver<bool>,
     settings: &Settings,
 ) -> hyper::Result<()> {
     let mut builder = Builder::new();
@@ -39,19 +59,25 @@ pub(crate) async fn serve(
 
     // An empty body needs no allocation.
     let body_of = |body: Incoming| if body.is_end_stream() { Body::empty() } else { Body::new(body) };
-    let service = service_fn(move |request: Request<Incoming>| answer(request.map(body_of)));
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(JoiningSocket(socket)), service));
+    let service = service_fn(move |request: Request<Incoming>| entrance.answer(request.map(body_of)));
+    let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
 
     tokio::select! {
         biased;
         served = &mut connection => return served,
-        () = stopped => connection.as_mut().graceful_shutdown(),
+        _ = stopped.wait_for(|stopped| *stopped) => connection.as_mut().graceful_shutdown(),
     }
     connection.await
 }
 
-/// Sends a short response with `send`. The kernel takes longer for `writev`, which passes through its layer for files.
-struct JoiningSocket<S>(S);
+/// The socket as hyper sees it.
+///
+/// It sends a short response with `send`. The kernel takes longer for `writev`, which passes through its layer for files.
+struct JoiningSocket<S> {
+    socket: S,
+    /// What the short way has received, and not answered. It is read first.
+    unread: Option<Cursor<Vec<u8>>>,
+}
 
 impl<S: AsyncRead + Unpin> AsyncRead for JoiningSocket<S> {
     fn poll_read(
@@ -59,13 +85,17 @@ impl<S: AsyncRead + Unpin> AsyncRead for JoiningSocket<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(context, buffer)
+        self.unread.take_if(|unread| unread.position() == unread.get_ref().len() as u64);
+        match &mut self.unread {
+            Some(unread) => Pin::new(unread).poll_read(context, buffer),
+            None => Pin::new(&mut self.socket).poll_read(context, buffer),
+        }
     }
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for JoiningSocket<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(context, bytes)
+        Pin::new(&mut self.socket).poll_write(context, bytes)
     }
 
     fn poll_write_vectored(
@@ -74,7 +104,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for JoiningSocket<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         if slices.iter().map(|slice| slice.len()).sum::<usize>() > JOINED_BYTES_MAX {
-            return Pin::new(&mut self.0).poll_write_vectored(context, slices);
+            return Pin::new(&mut self.socket).poll_write_vectored(context, slices);
         }
 
         let mut joined = [0; JOINED_BYTES_MAX];
@@ -87,10 +117,10 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for JoiningSocket<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(context)
+        Pin::new(&mut self.socket).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(context)
+        Pin::new(&mut self.socket).poll_shutdown(context)
     }
 }

@@ -16,13 +16,13 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use axum::extract::Request;
 use h2::server::Builder;
 use h2::{Ping, PingPong};
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::entrance::Answering;
+use crate::entrance::ClientEntrance;
 use crate::limits::bodies::http2_windows;
 use crate::request_head::HEAD_BYTES_MAX;
 use crate::settings::Settings;
@@ -34,20 +34,20 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// The connection is closed if a ping is unanswered for this long.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Serves the connection until it ends. `stopped` returns when the gateway stops.
+/// Serves the connection until it ends. `stopped` turns true when the gateway stops.
 pub(crate) async fn serve(
     socket: impl AsyncRead + AsyncWrite + Unpin,
-    answer: impl FnMut(Request) -> Answering,
-    stopped: impl Future<Output = ()>,
+    entrance: ClientEntrance,
+    stopped: watch::Receiver<bool>,
     settings: &Settings,
 ) -> io::Result<()> {
-    turns::run(socket, |socket| accept_calls(socket, answer, stopped, settings)).await
+    turns::run(socket, |socket| accept_calls(socket, entrance, stopped, settings)).await
 }
 
 async fn accept_calls(
     socket: impl AsyncRead + AsyncWrite + Unpin,
-    mut answer: impl FnMut(Request) -> Answering,
-    stopped: impl Future<Output = ()>,
+    entrance: ClientEntrance,
+    mut stopped: watch::Receiver<bool>,
     settings: &Settings,
 ) -> io::Result<()> {
     let (stream_window, connection_window) = http2_windows(settings);
@@ -60,7 +60,7 @@ async fn accept_calls(
     let has_got_call = AtomicBool::new(false);
     let pings = connection.ping_pong().expect("it is taken only here");
     let mut client_is_gone = pin!(keep_alive(pings, &has_got_call));
-    let mut stopped = pin!(stopped);
+    let mut stopped = pin!(async move { _ = stopped.wait_for(|stopped| *stopped).await });
     let mut is_stopping = false;
 
     loop {
@@ -71,7 +71,7 @@ async fn accept_calls(
                 let Some(accepted) = accepted else { return Ok(()) };
                 let (request, reply) = accepted.map_err(io::Error::other)?;
                 has_got_call.store(true, Relaxed);
-                call::begin(request, reply, &mut answer);
+                call::begin(request, reply, &entrance);
             }
             () = &mut stopped, if !is_stopping => {
                 connection.graceful_shutdown();

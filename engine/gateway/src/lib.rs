@@ -20,6 +20,7 @@
 mod auth;
 mod commands;
 mod counting;
+mod date;
 mod entrance;
 mod errors;
 #[cfg(test)]

@@ -8,7 +8,6 @@
 //! - On shutdown nothing more is accepted, and each connection closes after its current request.
 //! - A client that stops reading its responses is disconnected (`answers`).
 
-use std::cell::Cell;
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -31,7 +30,7 @@ use tracing::{debug, warn};
 
 use crate::auth::callers::{ClientIdentity, RequestSource};
 use crate::auth::unverified::UnverifiedClient;
-use crate::entrance::Entrance;
+use crate::entrance::{ClientEntrance, Entrance};
 use crate::limits::answers::ClientOutbox;
 use crate::limits::slots::{ConnectionSlot, ConnectionSlots, SlotTicket};
 use crate::settings::{OwnNode, Settings};
@@ -398,7 +397,7 @@ async fn connection<S: HttpSocket>(
     admission: Admission,
     settings: &Arc<Settings>,
 ) -> Result<(), AnyError> {
-    let Admission { routes, mut stopped, mut slot, open: _open } = admission;
+    let Admission { routes, stopped, mut slot, open: _open } = admission;
     let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
     let connection = Arc::new(ClientOutbox::new(settings));
     let unverified =
@@ -410,26 +409,17 @@ async fn connection<S: HttpSocket>(
         }
     };
 
-    // The first request settles the ticket of the connection's slot.
-    let ticket = Cell::new(Some(slot.ticket()));
-    let source = Arc::new(RequestSource { identity: client, is_loopback, scheme: S::SCHEME });
-    let outbox = Arc::clone(&connection);
-    let answer = move |request| {
-        if let Some(ticket) = ticket.take() {
-            ticket.settle();
-        }
-        routes.call(&source, &outbox, request)
-    };
+    let source = RequestSource { identity: client, is_loopback, scheme: S::SCHEME };
+    let entrance = ClientEntrance::new(routes, source, Arc::clone(&connection), Some(slot.ticket()));
 
     // Serve in a separate task, so that its many wake-ups do not poll the limit checks below. Dropping the `JoinSet`
     // ends that task.
     let mut serving = JoinSet::<Result<(), AnyError>>::new();
-    let stopped = async move { _ = stopped.wait_for(|stopped| *stopped).await };
     let of_task = Arc::clone(settings);
     if is_http2 {
-        serving.spawn(async move { Ok(http2::serve(stream, answer, stopped, &of_task).await?) });
+        serving.spawn(async move { Ok(http2::serve(stream, entrance, stopped, &of_task).await?) });
     } else {
-        serving.spawn(async move { Ok(http1::serve(stream, answer, stopped, &of_task).await?) });
+        serving.spawn(async move { Ok(http1::serve(stream, entrance, stopped, &of_task).await?) });
     }
     tokio::select! {
         Some(served) = serving.join_next() => served?,

@@ -16,9 +16,9 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use axum::extract::{FromRequestParts, Request};
-use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use axum::http::Extensions;
+use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
-use axum::http::{Extensions, HeaderMap, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -27,6 +27,7 @@ use ringraft_net::tls::{Proven, Token, TokenError};
 use super::unverified::UnverifiedClient;
 use crate::errors::Failure;
 use crate::grpc::status;
+use crate::request_head::{Headers, is_grpc};
 use crate::state::{ClientNames, GatewayState};
 
 /// The authentication state of a connection or request.
@@ -65,7 +66,7 @@ impl RequestSource {
     }
 
     /// The source of one request of this connection. A client without a certificate is named by the token in `headers`.
-    pub(crate) fn with_token_of(self: &Arc<Self>, headers: &HeaderMap) -> Arc<Self> {
+    pub(crate) fn with_token_of(self: &Arc<Self>, headers: &impl Headers) -> Arc<Self> {
         let ClientIdentity::Unnamed(unverified) = &self.identity else { return Arc::clone(self) };
         let identity = match shown(headers) {
             Ok(proven) => ClientIdentity::Named(ClientNames {
@@ -101,13 +102,12 @@ pub(crate) fn refusal(request: &Request, identity: &ClientIdentity, state: &Gate
         return None;
     }
     let failure = state.unknown_from(*from, *error);
-    let kind = request.headers().get(CONTENT_TYPE).map_or(&b""[..], HeaderValue::as_bytes);
-    Some(if kind.starts_with(b"application/grpc") { status::of(failure).into_http() } else { failure.into_response() })
+    Some(if is_grpc(request.headers()) { status::of(failure).into_http() } else { failure.into_response() })
 }
 
-fn shown(headers: &HeaderMap) -> Result<Proven, TokenError> {
-    let mut given = headers.get_all(AUTHORIZATION).iter();
-    let text = given.next().ok_or(TokenError::Missing)?.to_str().map_err(|_| TokenError::Malformed)?;
+fn shown(headers: &impl Headers) -> Result<Proven, TokenError> {
+    let mut given = headers.texts(AUTHORIZATION);
+    let text = given.next().ok_or(TokenError::Missing)?.ok_or(TokenError::Malformed)?;
     if given.next().is_some() {
         return Err(TokenError::Malformed); // a proxy may have looked at the other one
     }
@@ -142,7 +142,7 @@ impl FromRequestParts<GatewayState> for CallerState {
 
 #[cfg(test)]
 mod tests {
-    use axum::http::HeaderValue;
+    use axum::http::{HeaderMap, HeaderValue};
 
     use super::*;
 

@@ -15,21 +15,23 @@
 
 use std::net::IpAddr;
 
-use axum::extract::Request;
-use axum::http::HeaderMap;
+use axum::http::HeaderName;
 use axum::http::header::{ACCEPT_LANGUAGE, HOST, ORIGIN, USER_AGENT};
-use axum::http::uri::Authority;
 
 use super::callers::RequestSource;
 use crate::errors::{Code, Failure};
+use crate::request_head::{Head, Headers};
 use crate::settings::Settings;
 
+const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
+const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+
 /// Refuses requests made by a web page of another site.
-pub(crate) fn refusal(request: &Request, source: &RequestSource, settings: &Settings) -> Option<Failure> {
-    let asked = request.headers().get(HOST).map(|host| host.to_str().unwrap_or("?"));
-    let asked = asked.or_else(|| request.uri().authority().map(Authority::as_str)).unwrap_or_default();
+pub(crate) fn refusal(head: &Head<'_, impl Headers>, source: &RequestSource, settings: &Settings) -> Option<Failure> {
+    let asked = head.headers.texts(HOST).next().map(|host| host.unwrap_or("?"));
+    let asked = asked.or(head.authority).unwrap_or_default();
     let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, host)| host.eq_ignore_ascii_case(asked));
-    let mut origins = request.headers().get_all(ORIGIN).into_iter().map(|origin| origin.to_str().unwrap_or("?"));
+    let mut origins = head.headers.texts(ORIGIN).map(|origin| origin.unwrap_or("?"));
     if let Some(origin) = origins.find(|origin| !is_own(origin)) {
         let message = format!(
             "a web page of {origin} may not use this node, which is {asked}: let the server of that page ask, or a proxy that \
@@ -39,7 +41,7 @@ pub(crate) fn refusal(request: &Request, source: &RequestSource, settings: &Sett
     }
 
     // With TLS the browser has checked the name itself, against the node's certificate.
-    let may_be_page = source.is_loopback || (source.scheme == "http" && is_from_browser(request.headers()));
+    let may_be_page = source.is_loopback || (source.scheme == "http" && is_from_browser(head.headers));
     let is_foreign = may_be_page && !is_of_this_machine(asked, settings);
     is_foreign.then(|| {
         let message = format!(
@@ -52,16 +54,16 @@ pub(crate) fn refusal(request: &Request, source: &RequestSource, settings: &Sett
 
 /// Whether a browser has sent the request. No single header tells: a `GET` to the page's own site has no `Origin`, and
 /// without TLS no `Sec-Fetch-*` either.
-fn is_from_browser(headers: &HeaderMap) -> bool {
+fn is_from_browser(headers: &impl Headers) -> bool {
     // Every browser names Gecko, unlike programs that only begin with "Mozilla". But a page can replace this header.
-    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
+    let agent = headers.texts(USER_AGENT).next().flatten();
     let names_browser = agent.is_some_and(|agent| agent.contains("Gecko"));
 
     // A page cannot remove `Accept-Language`. The `fetch` of Node.js sends it too, but with `Sec-Fetch-Mode`, which a page
     // cannot add and a browser never sends without `Sec-Fetch-Site`.
-    let has_language = headers.contains_key(ACCEPT_LANGUAGE) && !headers.contains_key("sec-fetch-mode");
+    let has_language = headers.has(ACCEPT_LANGUAGE) && !headers.has(FETCH_MODE);
 
-    names_browser || has_language || headers.contains_key(ORIGIN) || headers.contains_key("sec-fetch-site")
+    names_browser || has_language || headers.has(ORIGIN) || headers.has(FETCH_SITE)
 }
 
 /// Whether a `Host` can only refer to this machine. Names without a dot qualify, since no internet site has one.
@@ -102,7 +104,7 @@ mod tests {
         }
         let request = request.body(Body::empty()).unwrap();
         let settings = Settings { http_address: String::from("kv.example.com:8080"), ..Settings::default() };
-        refusal(&request, &source(at_loopback, "http"), &settings).is_some()
+        refusal(&Head::of(&request), &source(at_loopback, "http"), &settings).is_some()
     }
 
     fn source(is_loopback: bool, scheme: &'static str) -> RequestSource {
@@ -117,7 +119,7 @@ mod tests {
             for (name, value) in headers {
                 request = request.header(*name, *value);
             }
-            refusal(&request.body(Body::empty()).unwrap(), &source(false, scheme), &settings).is_some()
+            refusal(&Head::of(&request.body(Body::empty()).unwrap()), &source(false, scheme), &settings).is_some()
         };
 
         let browsers: [&[_]; 4] = [
@@ -174,6 +176,6 @@ mod tests {
     #[test]
     fn a_request_of_http2_names_its_host_in_its_address() {
         let request = axum::http::Request::builder().uri("http://evil.example/kv/k").body(Body::empty()).unwrap();
-        assert!(refusal(&request, &source(true, "http"), &Settings::default()).is_some());
+        assert!(refusal(&Head::of(&request), &source(true, "http"), &Settings::default()).is_some());
     }
 }

@@ -1,19 +1,18 @@
 //! Passes the calls of `KVService` to their handlers, without the router.
 //!
-//! A `Put` or `Get` whose message arrives with its head, in one frame, also skips tonic's streams and buffers.
+//! A `Put` or `Get` whose message arrives with its head, in one frame, is a [`WholeCall`]. It also skips tonic's streams and
+//! buffers.
+//!
 //! Invariant: any other input goes to tonic with all of its bytes, so the errors for malformed calls are tonic's.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderMap, HeaderName, HeaderValue};
-use axum::response::{IntoResponse, Response};
-use futures_lite::stream::{StreamExt, iter};
-use http_body_util::StreamBody;
-use hyper::body::Frame;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Response};
+use axum::response::IntoResponse;
+use futures_lite::future::poll_once;
 use prost::Message;
 use tonic::Status;
 use tonic::metadata::{GRPC_CONTENT_TYPE, MetadataMap};
@@ -21,11 +20,13 @@ use tower::Service;
 
 use super::call::CallContext;
 use super::kv::{self, KvApi};
-use super::proto::kv::GetRequest;
 use super::proto::kv::kv_service_server::KvServiceServer;
+use super::proto::kv::{GetRequest, PutRequest};
 use super::{ANSWER_BYTES_MAX, status};
 use crate::auth::callers::RequestSource;
-use crate::limits::answers::{Admitted, Handling};
+use crate::counting::CountedRequest;
+use crate::errors::Failure;
+use crate::limits::answers::{Admitted, Handling, Outgoing, WholeBody};
 use crate::limits::bodies::arrived;
 use crate::state::GatewayState;
 
@@ -42,7 +43,6 @@ const ENCODING: HeaderName = HeaderName::from_static("grpc-encoding");
 
 /// The service for keys and values.
 pub(crate) struct KeyCalls {
-    state: GatewayState,
     pub(super) service: KvServiceServer<KvApi>,
 }
 
@@ -51,33 +51,10 @@ impl KeyCalls {
         let service = KvServiceServer::new(KvApi::new(state.clone()))
             .max_decoding_message_size(state.settings().body_bytes_max)
             .max_encoding_message_size(ANSWER_BYTES_MAX);
-        Self { state: state.clone(), service }
+        Self { service }
     }
 
-    pub(crate) fn answer(&self, source: &Arc<RequestSource>, mut admitted: Admitted, mut request: Request) -> Handling {
-        let is_plain = request.headers().get(ENCODING).is_none_or(|encoding| encoding == "identity");
-        let method = request.uri().path().strip_prefix(PREFIX).filter(|_| is_plain);
-        let (is_put, is_get) = (method == Some("Put"), method == Some("Get"));
-
-        if is_put && let Some(mut message) = self.message(&mut admitted, &mut request) {
-            return match self.context(source, request) {
-                Ok(call) => Box::pin(async move {
-                    let mut response = response(kv::put(&call, &mut message).await);
-                    admitted.respond_once(&mut response).await
-                }),
-                Err(status) => admitted.refuse(status.into_http()),
-            };
-        }
-        if is_get && let Some(message) = self.message::<GetRequest>(&mut admitted, &mut request) {
-            return match self.context(source, request) {
-                Ok(call) => admitted.serve_read(move || {
-                    let (call, mut message) = (call.clone(), message.clone());
-                    Box::pin(async move { response(kv::get(&call, &mut message).await) })
-                }),
-                Err(status) => admitted.refuse(status.into_http()),
-            };
-        }
-
+    pub(crate) fn answer(&self, source: &Arc<RequestSource>, admitted: Admitted, mut request: Request) -> Handling {
         request.extensions_mut().insert(Arc::clone(source));
         let mut service = self.service.clone();
         Box::pin(admitted.serve(request, move |request| {
@@ -85,23 +62,128 @@ impl KeyCalls {
             Box::pin(async move { answer.await.into_response() })
         }))
     }
+}
 
-    /// The message of a call, if it is valid and has arrived in one frame. Otherwise the body is left as it was.
-    fn message<M: Message + Default>(&self, admitted: &mut Admitted, request: &mut Request) -> Option<M> {
+/// The message of a [`WholeCall`].
+pub(crate) enum KeyMessage {
+    Put(PutRequest),
+    Get(GetRequest),
+}
+
+impl KeyMessage {
+    /// Whether the head announces such a message: that of a `Put` or `Get`, and not compressed.
+    pub(crate) fn is_expected(request: &Request) -> bool {
+        let is_for_key = matches!(request.uri().path().strip_prefix(PREFIX), Some("Put" | "Get"));
+        is_for_key && request.headers().get(ENCODING).is_none_or(|encoding| encoding == "identity")
+    }
+
+    /// Takes an expected message, if it is valid and has arrived in one frame. Otherwise the body is left as it was.
+    pub(crate) fn take(request: &mut Request, admitted: &mut Admitted, bytes_max: usize) -> Option<Self> {
+        let is_put = request.uri().path().ends_with("Put");
         let data = arrived(request.body_mut(), FRAME_BYTES_MAX)?;
-        let message = decoded(&data, self.state.settings().body_bytes_max);
+        let message =
+            if is_put { decoded(&data, bytes_max).map(Self::Put) } else { decoded(&data, bytes_max).map(Self::Get) };
         if message.is_some() && admitted.count_arrived(data.len()).is_ok() {
             return message;
         }
         *request.body_mut() = Body::from(data);
         None
     }
+}
 
-    /// Takes what a call needs of its request, which is freed before the call waits.
-    fn context(&self, source: &RequestSource, request: Request) -> Result<CallContext, Status> {
-        let state = source.authorize(&self.state, request.extensions()).map_err(status::of)?;
-        CallContext::of(state, &MetadataMap::from_headers(request.into_parts().0.headers))
+/// A call for one key whose message has arrived whole.
+pub(crate) struct WholeCall {
+    context: Result<CallContext, Status>,
+    message: KeyMessage,
+    admitted: Admitted,
+    counted: Option<CountedRequest>,
+}
+
+/// The message of a response with the bytes before it, or the call's error.
+type Encoded = Result<Vec<u8>, Status>;
+
+impl WholeCall {
+    /// Takes what a call needs of its request, so that it can be freed before the call waits.
+    pub(crate) fn new(
+        state: &GatewayState,
+        source: &RequestSource,
+        request: &mut Request,
+        message: KeyMessage,
+        admitted: Admitted,
+        counted: Option<CountedRequest>,
+    ) -> Self {
+        let state = source.authorize(state, request.extensions()).map_err(status::of);
+        let metadata = MetadataMap::from_headers(std::mem::take(request.headers_mut()));
+        Self { context: state.and_then(|state| CallContext::of(state, &metadata)), message, admitted, counted }
     }
+
+    /// The response, or `None` if the client has left. `left` returns when it does.
+    pub(crate) async fn answer(&mut self, left: &mut (impl Future + Unpin)) -> Option<Response<Outgoing>> {
+        let admitted = &mut self.admitted;
+        let answer = match (&self.context, &mut self.message) {
+            (Ok(call), KeyMessage::Put(message)) => tokio::select! {
+                biased;
+                answer = kv::put(call, message) => answer.map(|message| encoded(&message)),
+                _ = left => return None,
+            },
+            (Ok(call), KeyMessage::Get(message)) => read(call, message, admitted, left).await?,
+            (Err(status), _) => Err(status.clone()),
+        };
+
+        let (mut response, body) = match answer {
+            Ok(bytes) => {
+                let trailers = HeaderMap::from_iter([(Status::GRPC_STATUS, HeaderValue::from_static("0"))]);
+                (Response::new(()), WholeBody { bytes: bytes.into(), trailers: Some(trailers) })
+            }
+            Err(status) => (status.into_http(), WholeBody::default()),
+        };
+        if let Some(counted) = self.counted.take() {
+            counted.answered(&response);
+        }
+        response.headers_mut().insert(CONTENT_TYPE, GRPC_CONTENT_TYPE);
+        Some(response.map(|()| admitted.outgoing(body)))
+    }
+}
+
+/// Answers a `Get` within the limits of its connection. Returns `None` if the client has `left`.
+async fn read(
+    call: &CallContext,
+    message: &GetRequest,
+    admitted: &mut Admitted,
+    left: &mut (impl Future + Unpin),
+) -> Option<Encoded> {
+    let mut lacking_bytes = None;
+    loop {
+        tokio::select! {
+            biased;
+            waited = wait_to_read(admitted, lacking_bytes) => if let Err(failure) = waited {
+                return Some(Err(status::of(failure)));
+            },
+            _ = &mut *left => return None,
+        }
+
+        // A read keeps its turn until the cluster replies, so that a client gains none by cancelling it.
+        let answer = kv::get(call, &mut message.clone()).await.map(|message| encoded(&message));
+        if poll_once(&mut *left).await.is_some() {
+            return None;
+        }
+
+        // A response without space must not stay in memory, so the read is repeated when there is some.
+        let bytes = answer.as_ref().map_or(0, Vec::len);
+        if admitted.take_space(bytes) {
+            return Some(answer);
+        }
+        lacking_bytes = Some(bytes);
+    }
+}
+
+/// Waits for a turn, or for the space that the last attempt of a read has lacked.
+async fn wait_to_read(admitted: &mut Admitted, lacking_bytes: Option<usize>) -> Result<(), Failure> {
+    if let Some(bytes) = lacking_bytes {
+        return admitted.wait_for_space(bytes).await;
+    }
+    admitted.wait_for_turn().await?;
+    admitted.wait_while_full().await
 }
 
 fn decoded<M: Message + Default>(data: &Bytes, bytes_max: usize) -> Option<M> {
@@ -115,24 +197,13 @@ fn decoded<M: Message + Default>(data: &Bytes, bytes_max: usize) -> Option<M> {
     M::decode(data.slice(MESSAGE_HEAD_BYTES..)).ok()
 }
 
-/// The response of a call.
-fn response(answer: Result<impl Message, Status>) -> Response {
-    let message = match answer {
-        Ok(message) => message,
-        Err(status) => return status.into_http(),
-    };
-
+fn encoded(message: &impl Message) -> Vec<u8> {
     let length = message.encoded_len();
     let mut bytes = Vec::with_capacity(MESSAGE_HEAD_BYTES + length);
     bytes.push(0);
     bytes.extend((length as u32).to_be_bytes());
     message.encode(&mut bytes).expect("a vector grows");
-
-    let trailers = HeaderMap::from_iter([(Status::GRPC_STATUS, HeaderValue::from_static("0"))]);
-    let frames = [Frame::data(Bytes::from(bytes)), Frame::trailers(trailers)];
-    let mut response = Response::new(Body::new(StreamBody::new(iter(frames).map(Ok::<_, Infallible>))));
-    response.headers_mut().insert(CONTENT_TYPE, GRPC_CONTENT_TYPE);
-    response
+    bytes
 }
 
 #[cfg(test)]

@@ -5,29 +5,22 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use axum::body::Body;
-use axum::http::header::{CONTENT_TYPE, ETAG, RETRY_AFTER, WWW_AUTHENTICATE};
-use axum::http::{HeaderName, HeaderValue, Response, StatusCode};
+use axum::body::{Body, Bytes};
+use axum::http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::{HeaderValue, Response, StatusCode};
 use axum::response::IntoResponse;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use ringraft_net::wire::Position;
 use serde::Serialize;
 use serde::ser::SerializeMap;
 use serde_json::{Map, Value, json};
 
 use super::headers::REPLAYED;
+use super::reply::{Reply, Stand};
 use crate::errors::{Code, Failure};
 
-/// The group of an answer.
-pub(super) const GROUP: HeaderName = HeaderName::from_static("x-ringraft-group");
-/// The index of an answer in its group's log.
-pub(super) const INDEX: HeaderName = HeaderName::from_static("x-ringraft-index");
-/// The term of the group.
-pub(super) const TERM: HeaderName = HeaderName::from_static("x-ringraft-term");
-
 /// The result of a handler.
-pub(super) type HandlerResult = Result<Response<Body>, Failure>;
+pub(super) type HandlerResult = Result<Reply, Failure>;
 
 impl Code {
     /// The HTTP status for this code.
@@ -56,26 +49,30 @@ impl Code {
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response<Body> {
-        // `NotLeader` becomes 503 instead of a redirect, because a failure carries no address to redirect to.
-        let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.status() };
-        self.mark(json_with(status, &self.body()))
+        self.reply().into_response()
     }
 }
 
 impl Failure {
+    pub(super) fn reply(&self) -> Reply {
+        // `NotLeader` becomes 503 instead of a redirect, because a failure carries no address to redirect to.
+        let status = if self.code == Code::NotLeader { StatusCode::SERVICE_UNAVAILABLE } else { self.status() };
+        self.mark(json_with(status, &self.body()))
+    }
+
     /// The HTTP status for this failure.
     pub(super) fn status(&self) -> StatusCode {
         if self.is_out_of_memory() { StatusCode::INSUFFICIENT_STORAGE } else { self.code.status() }
     }
 
     /// Adds `Retry-After` or `WWW-Authenticate` to a response. The latter makes browsers prompt for a token.
-    pub(super) fn mark(&self, mut response: Response<Body>) -> Response<Body> {
+    pub(super) fn mark(&self, mut response: Reply) -> Reply {
         if let Some(after) = self.retry_after {
             let seconds = after.max(Duration::from_secs(1)).as_secs();
-            response.headers_mut().insert(RETRY_AFTER, HeaderValue::from(seconds));
+            response.other_headers.push((RETRY_AFTER, HeaderValue::from(seconds)));
         }
         if self.code == Code::Unauthenticated {
-            response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Basic realm=\"ringraft\""));
+            response.other_headers.push((WWW_AUTHENTICATE, HeaderValue::from_static("Basic realm=\"ringraft\"")));
         }
         response
     }
@@ -92,45 +89,29 @@ impl Failure {
 }
 
 /// A response of these bytes.
-pub(super) fn response(status: StatusCode, content_type: &'static str, body: impl Into<Body>) -> Response<Body> {
-    let mut response = Response::new(body.into());
-    *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    response
+pub(super) fn response(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Reply {
+    Reply { status, content_type: Some(content_type), body: body.into(), ..Reply::default() }
 }
 
 /// JSON with a status.
-pub(super) fn json_with(status: StatusCode, body: &impl Serialize) -> Response<Body> {
+pub(super) fn json_with(status: StatusCode, body: &impl Serialize) -> Reply {
     response(status, "application/json", serde_json::to_vec(body).expect("all names are strings"))
 }
 
 /// A JSON response with status 200.
-pub(super) fn json_ok(body: &impl Serialize) -> Response<Body> {
+pub(super) fn json_ok(body: &impl Serialize) -> Reply {
     json_with(StatusCode::OK, body)
 }
 
 /// A one-line text response.
-pub(super) fn text_ok(line: String) -> Response<Body> {
+pub(super) fn text_ok(line: String) -> Reply {
     response(StatusCode::OK, "text/plain; charset=utf-8", line + "\n")
-}
-
-/// The log position and term of a result.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Stand {
-    pub(super) position: Position,
-    /// For a write, the term of the log entry at that index; for a read, the current term of the replica that replied.
-    /// A write that the gateway had to repeat has the index and term of its first attempt, or term 0 if that entry is
-    /// no longer in the log.
-    pub(super) term: u64,
 }
 
 impl Stand {
     /// Adds group, index and term as response headers.
-    pub(super) fn mark(self, mut response: Response<Body>) -> Response<Body> {
-        let headers = response.headers_mut();
-        headers.insert(GROUP, number(self.position.group.into()));
-        headers.insert(INDEX, number(self.position.index));
-        headers.insert(TERM, number(self.term));
+    pub(super) fn mark(self, mut response: Reply) -> Reply {
+        response.stand = Some(self);
         response
     }
 
@@ -142,28 +123,16 @@ impl Stand {
     }
 }
 
-/// Formats a number as a header value. The buffer has exactly the text's length, because `Bytes` makes an extra
-/// allocation for a buffer with spare capacity.
-fn number(value: u64) -> HeaderValue {
-    HeaderValue::from_str(itoa::Buffer::new().format(value)).expect("digits are valid")
-}
-
-/// Formats a version as an `ETag`.
-pub(super) fn tag(version: u64) -> HeaderValue {
-    HeaderValue::try_from(["\"", itoa::Buffer::new().format(version), "\""].concat())
-        .expect("digits and quotes are valid")
-}
-
 /// Sets a response's `ETag` to this version.
-pub(super) fn tagged(mut response: Response<Body>, version: u64) -> Response<Body> {
-    response.headers_mut().insert(ETAG, tag(version));
+pub(super) fn tagged(mut response: Reply, version: u64) -> Reply {
+    response.version = Some(version);
     response
 }
 
 /// Marks a response as replayed if `is_repeated` is set.
-pub(super) fn replayed(mut response: Response<Body>, is_repeated: bool) -> Response<Body> {
+pub(super) fn replayed(mut response: Reply, is_repeated: bool) -> Reply {
     if is_repeated {
-        response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+        response.other_headers.push((REPLAYED, HeaderValue::from_static("true")));
     }
     response
 }

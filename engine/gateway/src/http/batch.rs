@@ -10,16 +10,18 @@ use std::collections::BTreeMap;
 
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
+use axum::response::{IntoResponse, Response};
 use ringraft_net::slots;
 use ringraft_net::wire::{Operation, OperationResult};
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 use tokio::task::JoinSet;
 
-use super::answer::{HandlerResult, Stand, json_with, write_bytes};
+use super::answer::{json_with, write_bytes};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
+use super::reply::Stand;
 use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::limits::answers::Again;
@@ -73,7 +75,7 @@ impl BatchItem {
 /// The indexes of a batch's operations, by group.
 type Parts = BTreeMap<u32, Vec<usize>>;
 
-pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> HandlerResult {
+pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body>) -> Result<Response, Failure> {
     let query = Query::of(request.uri(), &["consistency", "max_staleness_ms", "timeout_ms"])?;
     let ((consistency, staleness), timeout) = (query.freshness()?, query.timeout()?);
     let (head, body) = request.into_parts();
@@ -120,10 +122,11 @@ pub(super) async fn batch(CallerState(state): CallerState, request: Request<Body
     }
     let none_done = results.iter().all(|result| result.done.is_none());
     let body = BatchResults { results };
-    let mut response = match most_significant(&failures).filter(|_| none_done) {
+    let reply = match most_significant(&failures).filter(|_| none_done) {
         Some(failure) => failure.mark(json_with(failure.status(), &body)),
         None => json_with(status_of(&failures, none_done), &body),
     };
+    let mut response = reply.into_response();
     if operations.iter().all(|operation| matches!(operation, Operation::Get { .. })) {
         response.extensions_mut().insert(Box::new(Again { head, body: bytes }));
     }
@@ -368,7 +371,7 @@ mod tests {
     #[test]
     fn what_may_be_sent_again_later_says_when() {
         for (code, reported) in [(Code::Unavailable, true), (Code::Overloaded, true), (Code::OutcomeUnknown, false)] {
-            let response = Failure::new(code, "why").mark(json_with(code.status(), &Value::Null));
+            let response = Failure::new(code, "why").mark(json_with(code.status(), &Value::Null)).into_response();
             assert_eq!(response.headers().contains_key(RETRY_AFTER), reported, "{code:?}");
         }
     }

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use crate::errors::{Code, Failure};
 use crate::limits::bodies::arrived;
-use crate::request_head::declared_length;
+use crate::request_head::{Headers, declared_length};
 use crate::settings::Settings;
 
 /// The bytes of a request's body.
@@ -66,9 +66,9 @@ pub(super) enum BodyKind {
 }
 
 /// Rejects encoded bodies, because a value is stored as received and returned without the request's headers.
-fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
+fn check_encoding(headers: &impl Headers) -> Result<(), Failure> {
     for (name, plain) in [(CONTENT_ENCODING, "identity"), (TRANSFER_ENCODING, "chunked")] {
-        let given = headers.get_all(&name).into_iter().map(|value| value.to_str().unwrap_or("(no text)"));
+        let given = headers.texts(name.clone()).map(|value| value.unwrap_or("(no text)"));
         let mut codings = given.flat_map(|value| value.split(',')).map(str::trim).filter(|coding| !coding.is_empty());
         if let Some(coding) = codings.find(|coding| !coding.eq_ignore_ascii_case(plain)) {
             let message =
@@ -80,10 +80,10 @@ fn check_encoding(headers: &HeaderMap) -> Result<(), Failure> {
 }
 
 /// The format of a request's body.
-pub(super) fn kind(headers: &HeaderMap) -> Result<BodyKind, Failure> {
+pub(super) fn kind(headers: &impl Headers) -> Result<BodyKind, Failure> {
     check_encoding(headers)?;
-    let Some(given) = headers.get(CONTENT_TYPE) else { return Ok(BodyKind::Json) };
-    let text = given.to_str().unwrap_or_default();
+    let Some(given) = headers.texts(CONTENT_TYPE).next() else { return Ok(BodyKind::Json) };
+    let text = given.unwrap_or_default();
     let essence = text.split(';').next().unwrap_or_default().trim();
     let is_one_of = |types: [&str; 2]| types.iter().any(|known| essence.eq_ignore_ascii_case(known));
     if is_one_of(["application/json", "application/x-www-form-urlencoded"]) {

@@ -7,9 +7,8 @@
 
 use std::collections::BTreeSet;
 
-use axum::body::Body;
 use axum::extract::State as Shared;
-use axum::http::{Response, StatusCode, Uri};
+use axum::http::{StatusCode, Uri};
 use ringraft_access::{ClusterRight, rfc3339};
 use ringraft_net::slots;
 use ringraft_net::wire::Topology;
@@ -17,6 +16,7 @@ use serde_json::{Map, Value, json};
 
 use super::answer::{HandlerResult, json_ok, json_with};
 use super::query::Query;
+use super::reply::Reply;
 use crate::auth::callers::CallerState;
 use crate::errors::{Code, Failure};
 use crate::readiness;
@@ -26,13 +26,13 @@ use crate::view::{ClusterView, FollowerReport, ReplicaReport, ShardReport};
 /// The group that includes every node. It represents the cluster in fields that assume a single group.
 const FIRST_GROUP: u32 = 0;
 
-pub(super) async fn livez() -> Response<Body> {
+pub(super) async fn livez() -> Reply {
     json_ok(&json!({ "status": "ok" }))
 }
 
 /// The node is ready if it has applied what it knew to be committed, its disk works, all its groups have a known
 /// leader, and it is not stopping. It stays ready while a group is handed over.
-pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Response<Body> {
+pub(super) async fn readyz(Shared(state): Shared<GatewayState>) -> Reply {
     let node = state.settings().node;
     let reasons = readiness::reasons(&state).await;
     if reasons.is_empty() {

@@ -16,10 +16,11 @@ use ringraft_net::wire::{Operation, OperationResult, items};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::answer::{self, HandlerResult, Stand, insert_bytes, json_with, replayed};
+use super::answer::{self, HandlerResult, insert_bytes, json_with, replayed};
 use super::body::{self, bytes_of};
 use super::headers;
 use super::query::Query;
+use super::reply::Stand;
 use crate::auth::callers::CallerState;
 use crate::commands::{Success, command, writes};
 use crate::errors::{Code, Failure};

@@ -2,10 +2,11 @@
 //!
 //! Invariant: an unsupported precondition is an error and is never ignored.
 
+use axum::http::HeaderName;
 use axum::http::header::{ACCEPT, IF_MATCH, IF_NONE_MATCH};
-use axum::http::{HeaderMap, HeaderName};
 
 use crate::errors::Failure;
+use crate::request_head::Headers;
 
 /// The version precondition of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +19,7 @@ pub(super) enum Condition {
 
 impl Condition {
     /// Parses `If-Match` and `If-None-Match` for a write.
-    pub(super) fn of(headers: &HeaderMap) -> Result<Self, Failure> {
+    pub(super) fn of(headers: &impl Headers) -> Result<Self, Failure> {
         match (single(headers, &IF_MATCH)?, single(headers, &IF_NONE_MATCH)?) {
             (None, None) => Ok(Self::Any),
             (Some(tag), None) => match version(tag) {
@@ -40,7 +41,7 @@ pub(super) const REPLAYED: HeaderName = HeaderName::from_static("idempotency-rep
 const NAME_BYTES_MAX: usize = 255;
 
 /// The request's idempotency key, if any.
-pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<Vec<u8>>, Failure> {
+pub(super) fn idempotency_key(headers: &impl Headers) -> Result<Option<Vec<u8>>, Failure> {
     match single(headers, &IDEMPOTENCY_KEY)? {
         Some(name) if name.is_empty() || name.len() > NAME_BYTES_MAX => {
             Err(Failure::bad_request(format!("Idempotency-Key must have 1 to {NAME_BYTES_MAX} characters")))
@@ -50,7 +51,7 @@ pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<Vec<u8>>, Fa
 }
 
 /// Rejects preconditions on requests that are not about a single key.
-pub(super) fn refuse_conditions(headers: &HeaderMap) -> Result<(), Failure> {
+pub(super) fn refuse_conditions(headers: &impl Headers) -> Result<(), Failure> {
     match Condition::of(headers)? {
         Condition::Any => Ok(()),
         Condition::Version(_) => Err(Failure::bad_request(
@@ -68,9 +69,9 @@ pub(super) struct KnownVersions {
 
 impl KnownVersions {
     /// Parses `If-None-Match` for a read.
-    pub(super) fn of(headers: &HeaderMap) -> Self {
+    pub(super) fn of(headers: &impl Headers) -> Self {
         let mut known = Self::default();
-        let tags = headers.get_all(IF_NONE_MATCH).into_iter().filter_map(|value| value.to_str().ok());
+        let tags = headers.texts(IF_NONE_MATCH).flatten();
         for tag in tags.flat_map(|tags| tags.split(',')).map(str::trim) {
             known.is_any |= tag == "*";
             known.versions.extend(version(tag.trim_start_matches("W/")));
@@ -84,8 +85,8 @@ impl KnownVersions {
 }
 
 /// Whether the client asks for JSON instead of the default line of text.
-pub(super) fn wants_json(headers: &HeaderMap) -> bool {
-    let accepted = headers.get_all(ACCEPT).into_iter().filter_map(|value| value.to_str().ok());
+pub(super) fn wants_json(headers: &impl Headers) -> bool {
+    let accepted = headers.texts(ACCEPT).flatten();
     accepted.flat_map(|types| types.split(',')).any(|accepted| {
         let essence = accepted.split(';').next().unwrap_or_default().trim();
         essence.eq_ignore_ascii_case("application/json")
@@ -93,14 +94,12 @@ pub(super) fn wants_json(headers: &HeaderMap) -> bool {
 }
 
 /// Reads a header that may appear at most once.
-fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>, Failure> {
-    let mut values = headers.get_all(name).into_iter();
+fn single<'a>(headers: &'a impl Headers, name: &HeaderName) -> Result<Option<&'a str>, Failure> {
+    let mut values = headers.texts(name.clone());
     match (values.next(), values.next()) {
         (None, _) => Ok(None),
-        (Some(value), None) => match value.to_str() {
-            Ok(text) => Ok(Some(text.trim())),
-            Err(_) => Err(Failure::bad_request(format!("invalid {name}: expected printable ASCII"))),
-        },
+        (Some(Some(text)), None) => Ok(Some(text.trim())),
+        (Some(None), None) => Err(Failure::bad_request(format!("invalid {name}: expected printable ASCII"))),
         (Some(_), Some(_)) => Err(Failure::bad_request(format!("{name} is given more than once"))),
     }
 }
@@ -114,6 +113,8 @@ fn version(tag: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use axum::http::HeaderMap;
+
     use super::*;
 
     fn headers(pairs: &[(HeaderName, &str)]) -> HeaderMap {

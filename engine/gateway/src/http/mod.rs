@@ -24,11 +24,11 @@ pub(crate) mod kv;
 mod list;
 mod pprof;
 mod query;
+pub(crate) mod reply;
 mod watch;
 
 use axum::Router;
-use axum::body::Body;
-use axum::http::{Response, StatusCode};
+use axum::http::StatusCode;
 use axum::middleware;
 use axum::routing::{delete, get, post, put};
 use ringraft_access::ClusterRight;
@@ -92,7 +92,7 @@ async fn metrics(CallerState(state): CallerState) -> answer::HandlerResult {
     Ok(answer::response(StatusCode::OK, "application/openmetrics-text; version=1.0.0; charset=utf-8", state.metrics()))
 }
 
-async fn openapi() -> Response<Body> {
+async fn openapi() -> reply::Reply {
     answer::response(StatusCode::OK, "application/json", OPENAPI)
 }
 

@@ -12,9 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
 use axum::extract::State as Shared;
-use axum::http::{HeaderValue, Response, StatusCode, Uri};
+use axum::http::{HeaderName, HeaderValue, StatusCode, Uri};
 use axum::routing::get;
 use prost::Message;
 use ringraft_heap::{Allocations, SAMPLE_BYTES};
@@ -23,6 +22,7 @@ use tokio::task::spawn_blocking;
 
 use super::answer::{self, HandlerResult};
 use super::query::Query;
+use super::reply::Reply;
 use crate::errors::{Code, Failure};
 use crate::settings::{CpuProfile, Profiler};
 
@@ -46,7 +46,7 @@ pub fn profile_router(profiler: Profiler) -> Router {
         .with_state(Profiles { profiler, cpu_under_way: Arc::default(), heap_under_way: Arc::default() })
 }
 
-async fn heap(Shared(profiles): Shared<Profiles>, uri: Uri) -> Response<Body> {
+async fn heap(Shared(profiles): Shared<Profiles>, uri: Uri) -> Reply {
     // `gc` makes Go's servers collect garbage first. Accept and ignore it.
     if let Err(failure) = Query::of(&uri, &["gc"]) {
         return text(&failure);
@@ -62,14 +62,14 @@ async fn heap(Shared(profiles): Shared<Profiles>, uri: Uri) -> Response<Body> {
     }
 }
 
-async fn profile(profiles: Shared<Profiles>, uri: Uri) -> Response<Body> {
+async fn profile(profiles: Shared<Profiles>, uri: Uri) -> Reply {
     record(profiles, uri).await.unwrap_or_else(|failure| text(&failure))
 }
 
 /// An error response that `go tool pprof` displays.
-fn text(failure: &Failure) -> Response<Body> {
+fn text(failure: &Failure) -> Reply {
     let mut response = answer::response(failure.code.status(), "text/plain; charset=utf-8", failure.message.clone());
-    response.headers_mut().insert("x-go-pprof", HeaderValue::from_static("1"));
+    response.other_headers.push((HeaderName::from_static("x-go-pprof"), HeaderValue::from_static("1")));
     response
 }
 

@@ -22,8 +22,13 @@ pub(super) struct Query<'a> {
 impl<'a> Query<'a> {
     /// Parses a query, accepting only the `known` parameters.
     pub(super) fn of(uri: &'a Uri, known: &[&'static str]) -> Result<Self, Failure> {
+        Self::parse(uri.query(), known)
+    }
+
+    /// Like `of`, for the text behind the `?`.
+    pub(super) fn parse(text: Option<&'a str>, known: &[&'static str]) -> Result<Self, Failure> {
         let mut query = Self::default();
-        for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
+        for pair in text.unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let given = form_decoded(name)?;
             let Some(name) = known.iter().find(|name| name.as_bytes() == &*given) else {

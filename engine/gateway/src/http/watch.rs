@@ -18,15 +18,16 @@ use std::task::Poll;
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::header::CACHE_CONTROL;
-use axum::http::{HeaderName, HeaderValue, StatusCode};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::{HeaderName, HeaderValue};
+use axum::response::Response;
 use futures_lite::stream::{self, Stream, StreamExt};
 use ringraft_client::watch::{Change, WatchFrom, WatchMessage};
 use ringraft_net::range_groups::groups_of_prefix;
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
-use super::answer::{self, HandlerResult, write_bytes};
+use super::answer::write_bytes;
 use super::query::Query;
 use crate::auth::callers::CallerState;
 use crate::errors::Failure;
@@ -45,7 +46,7 @@ const PIECE_BYTES: usize = 4 << 10;
 /// Seconds without an event before a keep-alive is sent.
 const QUIET_MAX: u32 = 10;
 
-pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> HandlerResult {
+pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> Result<Response, Failure> {
     let headers = request.headers();
     let query = Query::of(request.uri(), &["prefix", "from", "list"])?;
     let prefix = query.bytes("prefix").unwrap_or_default().to_vec();
@@ -77,7 +78,8 @@ pub(super) async fn watch(CallerState(state): CallerState, request: Request) -> 
         if lists { WatchStart::List } else { WatchStart::From(positions.map_or(WatchFrom::Now, WatchFrom::Positions)) };
     let stream = watching::begin(&state, prefix, start, move |update| events.text(update)).await?;
     let body = Body::from_stream(joined(stream).map(Ok::<_, Infallible>));
-    let mut response = answer::response(StatusCode::OK, "text/event-stream", body);
+    let mut response = Response::new(body);
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     // Otherwise nginx holds the events back until its buffer is full.
     response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));

@@ -2,13 +2,12 @@
 //!
 //! Invariants:
 //! - A body ends only where the client has ended it. Any reset before that is an error for whoever reads it.
-//! - A call that is reset is dropped, whatever it waits for.
+//! - A call that is reset is dropped, whatever it waits for. Only a read that is on its way to the cluster is finished.
 //! - Apart from its first piece, a response is taken from its handler only as fast as the client's window allows.
 
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
-use std::time::SystemTime;
 
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
@@ -17,97 +16,97 @@ use axum::http::{HeaderValue, Response};
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
 use hyper::body::{Frame, SizeHint};
-use tracing::debug;
 
-use crate::entrance::Answering;
+use crate::date;
+use crate::entrance::ClientEntrance;
 use crate::request_head::{declared_length, is_grpc};
 
 /// Answers a call, in a task of its own.
-pub(super) fn begin(
-    request: Request<RecvStream>,
-    reply: SendResponse<Bytes>,
-    answer: impl FnOnce(Request) -> Answering,
-) {
+pub(super) fn begin(request: Request<RecvStream>, mut reply: SendResponse<Bytes>, entrance: &ClientEntrance) {
     let unread_bytes = declared_length(request.headers());
     let is_grpc = is_grpc(request.headers());
 
     // An empty body needs no allocation.
-    let request = request.map(|stream| match stream.is_end_stream() {
+    let mut request = request.map(|stream| match stream.is_end_stream() {
         true => Body::empty(),
         false => Body::new(RequestBody { stream, unread_bytes }),
     });
 
-    let mut call = Call { answering: answer(request), reply, is_grpc };
+    if is_grpc && let Some(mut call) = entrance.begin_call(&mut request) {
+        tokio::spawn(async move {
+            let response = call.answer(&mut poll_fn(|context| reply.poll_reset(context))).await?;
+            drop(call);
+            send(&mut reply, response, is_grpc).await
+        });
+        return;
+    }
+
+    let mut answering = entrance.answer(request);
     tokio::spawn(async move {
-        if let Err(error) = call.respond().await {
-            debug!(%error, "a call ended");
-        }
+        let response = tokio::select! {
+            biased;
+            Ok(response) = &mut answering => response,
+            _ = poll_fn(|context| reply.poll_reset(context)) => return None,
+        };
+        drop(answering);
+        send(&mut reply, response, is_grpc).await
     });
 }
 
-struct Call {
-    answering: Answering,
-    reply: SendResponse<Bytes>,
+/// Sends the head of a response at once, and returns the future that sends its body. It yields `None` if the call is reset.
+fn send<B: HttpBody<Data = Bytes> + Unpin>(
+    reply: &mut SendResponse<Bytes>,
+    response: Response<B>,
     is_grpc: bool,
-}
+) -> impl Future<Output = Option<()>> + use<B> {
+    let (mut head, mut body) = response.into_parts();
+    let is_empty = body.is_end_stream();
 
-/// The body of a response whose head is sent, unless it is empty, and the stream for it.
-type UnsentBody = (Option<Body>, SendStream<Bytes>);
-
-impl Call {
-    async fn respond(&mut self) -> Result<(), h2::Error> {
-        let (mut body, mut stream) = poll_fn(|context| self.poll_head(context)).await?;
-
-        let mut is_first = true;
-        while let Some(body) = &mut body {
-            let frame = poll_fn(|context| poll_frame(body, &mut stream, context)).await?;
-            let data = match frame.map(Frame::into_data) {
-                Some(Ok(data)) => data,
-                Some(Err(other)) => return stream.send_trailers(other.into_trailers().unwrap_or_default()),
-                None => return stream.send_data(Bytes::new(), true),
-            };
-
-            // The library queues any amount. Most responses are one piece, which is in memory anyway.
-            if !is_first && !data.is_empty() {
-                stream.reserve_capacity(1);
-                poll_fn(|context| poll_window(&mut stream, context)).await?;
-            }
-            is_first = false;
-
-            let is_last = body.is_end_stream();
-            stream.send_data(data, is_last)?;
-            if is_last {
-                break;
-            }
+    // Caches need the date (RFC 9110 6.6.1). No cache keeps a response of gRPC, and its trailers mark its end.
+    if !is_grpc {
+        head.headers.insert(DATE, date::with_text(HeaderValue::from_bytes).expect("a date is ASCII"));
+        if let Some(length) = body.size_hint().exact().filter(|_| !is_empty) {
+            head.headers.insert(CONTENT_LENGTH, length.into());
         }
-        Ok(())
     }
 
-    /// Sends the head of the response when the handler has it.
-    fn poll_head(&mut self, context: &mut Context<'_>) -> Poll<Result<UnsentBody, h2::Error>> {
-        let Poll::Ready(Ok(response)) = Pin::new(&mut self.answering).poll(context) else {
-            return self.reply.poll_reset(context).map(|reason| Err(reason?.into()));
+    let mut begun = reply.send_response(Response::from_parts(head, ()), is_empty).ok();
+    async move {
+        let stream = begun.as_mut()?;
+        if is_empty { Some(()) } else { send_body(&mut body, stream).await.ok() }
+    }
+}
+
+async fn send_body(
+    body: &mut (impl HttpBody<Data = Bytes> + Unpin),
+    stream: &mut SendStream<Bytes>,
+) -> Result<(), h2::Error> {
+    let mut is_first = true;
+    loop {
+        let data = match poll_fn(|context| poll_frame(body, stream, context)).await?.map(Frame::into_data) {
+            Some(Ok(data)) => data,
+            Some(Err(other)) => return stream.send_trailers(other.into_trailers().unwrap_or_default()),
+            None => return stream.send_data(Bytes::new(), true),
         };
-        let (mut head, body) = response.into_parts();
-        let body = Some(body).filter(|body| !body.is_end_stream());
 
-        // Caches need the date (RFC 9110 6.6.1). No cache keeps a response of gRPC, and its trailers mark its end.
-        if !self.is_grpc {
-            let date = httpdate::fmt_http_date(SystemTime::now());
-            head.headers.insert(DATE, HeaderValue::try_from(date).expect("a date is ASCII"));
-            if let Some(length) = body.as_ref().and_then(|body| body.size_hint().exact()) {
-                head.headers.insert(CONTENT_LENGTH, length.into());
-            }
+        // The library queues any amount. Most responses are one piece, which is in memory anyway.
+        if !is_first && !data.is_empty() {
+            stream.reserve_capacity(1);
+            poll_fn(|context| poll_window(stream, context)).await?;
         }
+        is_first = false;
 
-        let stream = self.reply.send_response(Response::from_parts(head, ()), body.is_none())?;
-        Poll::Ready(Ok((body, stream)))
+        let is_last = body.is_end_stream();
+        stream.send_data(data, is_last)?;
+        if is_last {
+            return Ok(());
+        }
     }
 }
 
 /// The next frame of a response. It fails if the client resets the call meanwhile, as at the end of a watch.
 fn poll_frame(
-    body: &mut Body,
+    body: &mut (impl HttpBody<Data = Bytes> + Unpin),
     stream: &mut SendStream<Bytes>,
     context: &mut Context<'_>,
 ) -> Poll<Result<Option<Frame<Bytes>>, h2::Error>> {

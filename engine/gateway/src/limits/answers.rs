@@ -45,7 +45,7 @@ use crate::settings::Settings;
 /// Responses up to this size do not count against the budget.
 const SHORT_BYTES: usize = 4 << 10;
 /// Responses are written in pieces of this size. Each written piece shows that the client is still reading.
-const PIECE_BYTES: usize = 64 << 10;
+pub(crate) const PIECE_BYTES: usize = 64 << 10;
 /// The number of connections that it takes to use up the global budget.
 const CONNECTIONS_FULL: usize = 8;
 /// Assumed size of a connection's first read. It may be large, and others may arrive with it.
@@ -101,8 +101,12 @@ fn units(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).max(1)
 }
 
-/// A response's permits from the connection's budget and from the global budget.
-type Space = Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>;
+/// The permits for a response of up to `bytes`: from the connection's budget, and from the global budget.
+#[derive(Debug)]
+struct Space {
+    bytes: usize,
+    _permits: [OwnedSemaphorePermit; 2],
+}
 
 /// The future of a running request handler.
 pub(crate) type Handling = Pin<Box<dyn Future<Output = Response> + Send>>;
@@ -149,14 +153,13 @@ impl Lane {
     pub(crate) fn admit(
         self: Arc<Self>,
         connection: Arc<ClientOutbox>,
-        head: &HeaderMap,
+        is_grpc: bool,
     ) -> Result<Admitted, Box<Response>> {
-        let is_grpc = is_grpc(head);
         let Ok(slot) = self.slots.clone().map(Semaphore::try_acquire_owned).transpose() else {
             let failure = Failure::new(Code::Overloaded, "this node has reached its limit of concurrent requests");
             return Err(Box::new(refusal(failure, is_grpc)));
         };
-        Ok(Admitted { lane: self, connection, slot, share: None, is_grpc, until: None })
+        Ok(Admitted { lane: self, connection, slot, share: None, turn: None, space: None, is_grpc, until: None })
     }
 
     fn units_of(&self, connection: &ClientOutbox, bytes: usize) -> u32 {
@@ -164,20 +167,19 @@ impl Lane {
     }
 
     /// Reserves budget for a response, if that is possible without waiting.
-    fn space_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Space> {
-        if bytes <= SHORT_BYTES {
-            return Some(None);
-        }
+    fn space_now(&self, connection: &ClientOutbox, bytes: usize) -> Option<Box<Space>> {
         let units = self.units_of(connection, bytes);
         let own = Arc::clone(&connection.space).try_acquire_many_owned(units).ok()?;
-        Some(Some((own, Arc::clone(&self.space).try_acquire_many_owned(units).ok()?)))
+        let shared = Arc::clone(&self.space).try_acquire_many_owned(units).ok()?;
+        Some(Box::new(Space { bytes, _permits: [own, shared] }))
     }
 
     /// Waits for space.
-    async fn space(&self, connection: &ClientOutbox, bytes: usize) -> Space {
+    async fn space(&self, connection: &ClientOutbox, bytes: usize) -> Option<Box<Space>> {
         let units = self.units_of(connection, bytes);
         let own = Arc::clone(&connection.space).acquire_many_owned(units).await.ok()?;
-        Some((own, Arc::clone(&self.space).acquire_many_owned(units).await.ok()?))
+        let shared = Arc::clone(&self.space).acquire_many_owned(units).await.ok()?;
+        Some(Box::new(Space { bytes, _permits: [own, shared] }))
     }
 }
 
@@ -187,6 +189,10 @@ pub(crate) struct Admitted {
     connection: Arc<ClientOutbox>,
     slot: Option<OwnedSemaphorePermit>,
     share: Option<Arc<BodyShare>>,
+    /// Only a read takes a turn.
+    turn: Option<OwnedSemaphorePermit>,
+    /// Boxed, because most responses are short and need none.
+    space: Option<Box<Space>>,
     is_grpc: bool,
     /// When its waits for a turn and for space end. It is set by the first of them.
     until: Option<Instant>,
@@ -202,6 +208,11 @@ impl Admitted {
     pub(crate) fn count_arrived(&mut self, bytes: usize) -> Result<(), NoMemory> {
         self.share = self.lane.bodies.count_arrived(bytes)?;
         Ok(())
+    }
+
+    /// Lets other bodies have the memory of this one, once the request is answered.
+    pub(crate) fn release_body(&mut self) {
+        self.share = None;
     }
 
     /// Serves any request: `handle` answers it, and answers a read again if its response finds no space.
@@ -248,9 +259,8 @@ impl Admitted {
     /// Takes the response to a request that cannot be repeated, such as a write.
     pub(crate) async fn respond_once(&mut self, response: &mut Response) -> Response {
         let answer = whole(response.body_mut()).await.and_then(|body| {
-            let space = self.lane.space_now(&self.connection, body.bytes.len());
-            let space = space.ok_or_else(|| dropped(response.status()))?;
-            Ok(self.hold(std::mem::take(response), body, space))
+            self.take_space_once(body.bytes.len(), response.status())?;
+            Ok(self.hold(std::mem::take(response), body))
         });
         self.checked(answer)
     }
@@ -264,34 +274,18 @@ impl Admitted {
         may_be_long: bool,
         mut attempt: impl FnMut(Option<Box<Again>>) -> Option<Handling>,
     ) -> Result<Response, Failure> {
-        // Each wait is boxed, so that the futures of the many requests that never wait stay small.
-        let mut turn = if may_be_long { self.connection.turn_now() } else { None };
-        if may_be_long && turn.is_none() {
-            turn = Box::pin(timeout_at(self.until(), self.connection.turn())).await.map_err(|_| full())?;
+        if may_be_long {
+            self.wait_for_turn().await?;
         }
-        if self.connection.is_full() {
-            // The response would have to wait anyway.
-            drop(Box::pin(timeout_at(self.until(), self.connection.space.acquire())).await.map_err(|_| full())?);
-        }
+        self.wait_while_full().await?;
 
         let mut handling = attempt(None);
-        let mut space = None;
-        let mut covered_bytes = SHORT_BYTES;
         loop {
-            let mut response = InTurn { handling, turn: &mut turn }.await;
+            let mut response = InTurn { handling, turn: &mut self.turn }.await;
             let body = whole(response.body_mut()).await?;
             let bytes = body.bytes.len();
-            if turn.is_some() {
-                self.connection.has_read(bytes);
-            }
-            if bytes <= covered_bytes {
-                return Ok(self.hold(response, body, space));
-            }
-
-            // The space of an earlier attempt is too small. It may be just what the larger space lacks.
-            drop(space);
-            if let Some(space) = self.lane.space_now(&self.connection, bytes) {
-                return Ok(self.hold(response, body, space));
+            if self.take_space(bytes) {
+                return Ok(self.hold(response, body));
             }
 
             // Do not keep the response while waiting for space. Drop it, and repeat the request.
@@ -300,21 +294,69 @@ impl Admitted {
                 return Err(dropped(response.status()));
             }
             drop((response, body));
-            space = Box::pin(timeout_at(self.until(), self.lane.space(&self.connection, bytes)))
-                .await
-                .map_err(|_| full())?;
-            covered_bytes = bytes;
+            self.wait_for_space(bytes).await?;
         }
+    }
+
+    // Each wait below is boxed, so that the futures of the many requests that never wait stay small.
+
+    /// Waits until the connection may start another read.
+    pub(crate) async fn wait_for_turn(&mut self) -> Result<(), Failure> {
+        self.turn = self.connection.turn_now();
+        if self.turn.is_none() {
+            self.turn = Box::pin(timeout_at(self.until(), self.connection.turn())).await.map_err(|_| full())?;
+        }
+        Ok(())
+    }
+
+    /// Waits while the connection has no space at all, because a response would have to wait anyway.
+    pub(crate) async fn wait_while_full(&mut self) -> Result<(), Failure> {
+        if self.connection.is_full() {
+            drop(Box::pin(timeout_at(self.until(), self.connection.space.acquire())).await.map_err(|_| full())?);
+        }
+        Ok(())
+    }
+
+    /// Waits for the space that [`Self::take_space`] has not found, and keeps it for the next attempt.
+    pub(crate) async fn wait_for_space(&mut self, bytes: usize) -> Result<(), Failure> {
+        let waiting = Box::pin(timeout_at(self.until(), self.lane.space(&self.connection, bytes)));
+        self.space = waiting.await.map_err(|_| full())?;
+        Ok(())
+    }
+
+    /// Takes the space for a response of this length. Returns `false` if it would have to wait.
+    pub(crate) fn take_space(&mut self, bytes: usize) -> bool {
+        if self.turn.is_some() {
+            self.connection.has_read(bytes);
+        }
+        if bytes <= self.space.as_ref().map_or(SHORT_BYTES, |space| space.bytes) {
+            return true;
+        }
+
+        // The space of an earlier attempt is too small. It may be just what the larger space lacks.
+        self.space = None;
+        self.space = self.lane.space_now(&self.connection, bytes);
+        self.space.is_some()
+    }
+
+    /// Like `take_space`, for a request that cannot be repeated. Its response has this `status`.
+    pub(crate) fn take_space_once(&mut self, bytes: usize, status: StatusCode) -> Result<(), Failure> {
+        if self.take_space(bytes) { Ok(()) } else { Err(dropped(status)) }
     }
 
     fn until(&mut self) -> Instant {
         *self.until.get_or_insert_with(|| Instant::now() + self.lane.settings.request_timeout)
     }
 
-    /// Gives a response its body back, which keeps the request's slot and `space` until it is written.
-    fn hold(&mut self, mut response: Response, body: WholeBody, space: Space) -> Response {
-        let hold = Hold::new(Arc::clone(&self.connection), self.slot.take(), space);
-        *response.body_mut() = Body::new(Outgoing { body, hold });
+    /// The body of the response. It keeps the request's slot and its space until it is written.
+    pub(crate) fn outgoing(&mut self, body: WholeBody) -> Outgoing {
+        let hold = Hold::new(Arc::clone(&self.connection), self.slot.take(), self.space.take());
+        Outgoing { body, hold }
+    }
+
+    /// Gives a response its body back.
+    fn hold(&mut self, mut response: Response, body: WholeBody) -> Response {
+        *response.body_mut() = Body::new(self.outgoing(body));
 
         // It has a copy of the request.
         response.extensions_mut().remove::<Box<Again>>();
@@ -374,7 +416,7 @@ async fn with_whole_body(request: Request, settings: &Settings) -> Result<Again,
 pub(crate) async fn bounded(Shared(lane): Shared<Arc<Lane>>, request: Request, next: Next) -> Response {
     let connection = request.extensions().get::<Arc<ClientOutbox>>().cloned();
     let connection = connection.unwrap_or_else(|| Arc::new(ClientOutbox::new(&lane.settings)));
-    match lane.admit(connection, request.headers()) {
+    match lane.admit(connection, is_grpc(request.headers())) {
         Ok(admitted) => admitted.serve(request, move |request| Box::pin(next.clone().run(request))).await,
         Err(refusal) => *refusal,
     }
@@ -382,9 +424,9 @@ pub(crate) async fn bounded(Shared(lane): Shared<Arc<Lane>>, request: Request, n
 
 /// The body of a response, in memory.
 #[derive(Default)]
-struct WholeBody {
-    bytes: Bytes,
-    trailers: Option<HeaderMap>,
+pub(crate) struct WholeBody {
+    pub(crate) bytes: Bytes,
+    pub(crate) trailers: Option<HeaderMap>,
 }
 
 /// Reads a response body to its end, and returns its bytes and trailers. A body that arrives in one frame, as responses
@@ -458,11 +500,11 @@ fn dropped(status: StatusCode) -> Failure {
 struct Hold {
     connection: Arc<ClientOutbox>,
     mark: ProgressMark,
-    _held: (Option<OwnedSemaphorePermit>, Space),
+    _held: (Option<OwnedSemaphorePermit>, Option<Box<Space>>),
 }
 
 impl Hold {
-    fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Space) -> Arc<Self> {
+    fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Option<Box<Space>>) -> Arc<Self> {
         Arc::new(Self { mark: connection.progress.begin(), connection, _held: (slot, space) })
     }
 }
@@ -495,7 +537,7 @@ impl Drop for Piece {
 }
 
 /// The body of an answer.
-struct Outgoing {
+pub(crate) struct Outgoing {
     body: WholeBody,
     hold: Arc<Hold>,
 }

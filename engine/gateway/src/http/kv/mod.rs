@@ -14,19 +14,23 @@
 mod read;
 mod write;
 
+use std::mem::take;
 use std::sync::Arc;
 
-use axum::body::{Body, HttpBody};
+use axum::body::Body;
 use axum::extract::State;
-use axum::http::{Method, Request, Response, Uri};
+use axum::http::{Extensions, Method, Request, Response};
 use axum::response::IntoResponse;
 
 use self::read::KeyRead;
-use self::write::KeyWrite;
+use self::write::{Content, KeyWrite};
 use super::answer::HandlerResult;
+use super::reply::Reply;
 use crate::auth::callers::RequestSource;
+use crate::counting::CountedRequest;
 use crate::errors::{Code, Failure};
 use crate::limits::answers::{Admitted, Handling};
+use crate::request_head::{Head, Headers, declared_length};
 use crate::state::GatewayState;
 
 /// The path prefix of all routes in this file.
@@ -34,23 +38,25 @@ pub(super) const PREFIX: &str = "/kv/";
 /// The route pattern that matches every path under `PREFIX`.
 pub(crate) const ROUTE: &str = "/kv/{*key}";
 
-/// Whether [`answer`] can handle this request directly, bypassing the router.
-pub(crate) fn is_direct(request: &Request<Body>) -> bool {
-    let is_plain = match *request.method() {
+/// Whether a request can be answered without the router.
+pub(crate) fn is_direct(method: &Method, path: &str, has_body: bool) -> bool {
+    let is_plain = match *method {
         Method::PUT | Method::POST | Method::DELETE => true,
         // A read may wait, and only the router's way reads a body before that.
-        Method::GET => request.body().is_end_stream(),
+        Method::GET => !has_body,
         // The router removes the body of the response to `HEAD`.
         _ => false,
     };
-    is_plain && !raw_key(request.uri()).is_empty()
+    is_plain && !raw_key(path).is_empty()
 }
 
 /// Answers a request that has passed the router, and its limits there.
 pub(super) async fn routed(State(state): State<GatewayState>, mut request: Request<Body>) -> HandlerResult {
-    match KeyRequest::of(&state, &RequestSource::of(request.extensions()), &mut request)? {
+    let source = RequestSource::of(request.extensions());
+    let parsed = KeyRequest::of(&state, &source, &Head::of(&request), request.extensions())?;
+    match parsed {
         KeyRequest::Read(read) => read.answer().await,
-        KeyRequest::Write(mut write) => write.answer().await,
+        KeyRequest::Write(mut write) => write.answer(&mut content_of(&mut request)).await,
     }
 }
 
@@ -65,40 +71,112 @@ pub(crate) fn answer(
     mut request: Request<Body>,
 ) -> Handling {
     admitted.count_body(&mut request);
-    match KeyRequest::of(state, source, &mut request) {
-        Ok(KeyRequest::Read(read)) => admitted.serve_read(move || {
-            let read = Arc::clone(&read);
-            Box::pin(async move { read.answer().await.into_response() })
-        }),
-        Ok(KeyRequest::Write(mut write)) => Box::pin(async move {
-            let mut response: Response<Body> = write.answer().await.into_response();
-            admitted.respond_once(&mut response).await
-        }),
+    let parsed = KeyRequest::of(state, source, &Head::of(&request), request.extensions());
+    match parsed {
+        Ok(KeyRequest::Read(read)) => {
+            let read = Arc::new(read);
+            admitted.serve_read(move || {
+                let read = Arc::clone(&read);
+                Box::pin(async move { read.answer().await.into_response() })
+            })
+        }
+        Ok(KeyRequest::Write(mut write)) => {
+            let mut content = content_of(&mut request);
+            Box::pin(async move {
+                let mut response: Response<Body> = write.answer(&mut content).await.into_response();
+                admitted.respond_once(&mut response).await
+            })
+        }
         Err(failure) => admitted.refuse(failure.into_response()),
     }
 }
 
+fn content_of(request: &mut Request<Body>) -> Content<'static> {
+    Content::Unread(take(request.body_mut()), declared_length(request.headers()))
+}
+
+/// A request that has arrived whole, on a connection that has only one at a time. It counts among the requests in progress
+/// until it is dropped, and so does the space of its reply.
+pub(crate) struct WholeRequest {
+    parsed: Result<KeyRequest, Failure>,
+    admitted: Admitted,
+    counted: Option<CountedRequest>,
+}
+
+impl WholeRequest {
+    pub(crate) fn new(
+        state: &GatewayState,
+        source: &RequestSource,
+        head: &Head<'_, impl Headers>,
+        admitted: Admitted,
+        counted: Option<CountedRequest>,
+    ) -> Self {
+        Self { parsed: KeyRequest::of(state, source, head, &Extensions::new()), admitted, counted }
+    }
+
+    pub(crate) async fn answer(&mut self, body: &[u8]) -> Reply {
+        let admitted = &mut self.admitted;
+        let reply = match &mut self.parsed {
+            Ok(KeyRequest::Read(read)) => loop {
+                let reply = read.answer().await.unwrap_or_else(|failure| failure.reply());
+                let bytes = reply.body.len();
+                if admitted.take_space(bytes) {
+                    break reply;
+                }
+
+                // A reply without space must not stay in memory, so the read is repeated when there is some.
+                drop(reply);
+                if let Err(failure) = admitted.wait_for_space(bytes).await {
+                    break failure.reply();
+                }
+            },
+            Ok(KeyRequest::Write(write)) => {
+                let written = write.answer(&mut Content::Whole(body)).await;
+                with_space(admitted, written.unwrap_or_else(|failure| failure.reply()))
+            }
+            Err(failure) => with_space(admitted, failure.reply()),
+        };
+
+        admitted.release_body();
+        if let Some(counted) = self.counted.take() {
+            counted.ended(None, reply.status);
+        }
+        reply
+    }
+}
+
+/// The reply to a request that cannot be repeated, or an error if it finds no space.
+fn with_space(admitted: &mut Admitted, reply: Reply) -> Reply {
+    match admitted.take_space_once(reply.body.len(), reply.status) {
+        Ok(()) => reply,
+        Err(failure) => failure.reply(),
+    }
+}
+
 /// A request whose head is parsed.
-#[allow(clippy::large_enum_variant, reason = "it is taken apart at once")]
 enum KeyRequest {
-    /// Shared by all attempts.
-    Read(Arc<KeyRead>),
+    Read(KeyRead),
     Write(KeyWrite),
 }
 
 impl KeyRequest {
-    fn of(state: &GatewayState, source: &RequestSource, request: &mut Request<Body>) -> Result<Self, Failure> {
-        let state = source.authorize(state, request.extensions())?;
-        if matches!(*request.method(), Method::GET | Method::HEAD) {
-            return Ok(Self::Read(Arc::new(KeyRead::of(state, request.uri(), request.headers())?)));
+    fn of(
+        state: &GatewayState,
+        source: &RequestSource,
+        head: &Head<'_, impl Headers>,
+        extensions: &Extensions,
+    ) -> Result<Self, Failure> {
+        let state = source.authorize(state, extensions)?;
+        if matches!(*head.method, Method::GET | Method::HEAD) {
+            return KeyRead::of(state, head).map(Self::Read);
         }
-        KeyWrite::of(state, source.scheme, request).map(Self::Write)
+        KeyWrite::of(state, source.scheme, head).map(Self::Write)
     }
 }
 
 /// The path after the prefix, still percent-encoded.
-fn raw_key(uri: &Uri) -> &str {
-    uri.path().strip_prefix(PREFIX).unwrap_or_default()
+fn raw_key(path: &str) -> &str {
+    path.strip_prefix(PREFIX).unwrap_or_default()
 }
 
 fn no_result() -> Failure {

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use axum::body::{Body, Bytes};
-use axum::http::header::{CONTENT_LENGTH, X_CONTENT_TYPE_OPTIONS};
-use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
-use axum::response::IntoResponse;
+use axum::body::Bytes;
+use axum::http::StatusCode;
 use ringraft_client::key_behind;
 use ringraft_client::tokio::Answer;
 use ringraft_net::slots;
@@ -14,9 +12,11 @@ use serde_json::{Map, Value};
 
 use super::{no_result, raw_key};
 use crate::errors::{Code, Failure};
-use crate::http::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, tagged};
+use crate::http::answer::{self, HandlerResult, insert_bytes, json_ok, tagged};
 use crate::http::headers::{self, KnownVersions};
 use crate::http::query::{Query, decoded};
+use crate::http::reply::{Reply, Stand};
+use crate::request_head::{Head, Headers};
 use crate::state::GatewayState;
 
 /// A parsed read of one key.
@@ -31,10 +31,10 @@ pub(super) struct KeyRead {
 }
 
 impl KeyRead {
-    pub(super) fn of(state: GatewayState, uri: &Uri, headers: &HeaderMap) -> Result<Self, Failure> {
+    pub(super) fn of(state: GatewayState, head: &Head<'_, impl Headers>) -> Result<Self, Failure> {
         const KNOWN: [&str; 4] = ["consistency", "max_staleness_ms", "timeout_ms", "key"];
-        let raw = raw_key(uri);
-        let query = Query::of(uri, if raw == "get" { &KNOWN } else { &KNOWN[..3] })?;
+        let (raw, headers) = (raw_key(head.path), head.headers);
+        let query = Query::parse(head.query, if raw == "get" { &KNOWN } else { &KNOWN[..3] })?;
         let (consistency, max_staleness_ms) = query.freshness()?;
         let timeout = query.timeout()?;
 
@@ -68,11 +68,11 @@ impl KeyRead {
         let found = items::items(&items).next().transpose();
         let found = found.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
         let Some((value, version)) = found.and_then(|item| Some((item.value?, item.version))) else {
-            return Ok(stand.mark(Failure::new(Code::KeyNotFound, "the key has no value").into_response()));
+            return Ok(stand.mark(Failure::new(Code::KeyNotFound, "the key has no value").reply()));
         };
 
         let response = if self.known.has(version) {
-            StatusCode::NOT_MODIFIED.into_response()
+            Reply { status: StatusCode::NOT_MODIFIED, ..Reply::default() }
         } else if self.as_json {
             as_object(&self.key, value, version, stand)
         } else {
@@ -82,7 +82,7 @@ impl KeyRead {
     }
 }
 
-fn as_object(key: &[u8], value: &[u8], version: u64, stand: Stand) -> Response<Body> {
+fn as_object(key: &[u8], value: &[u8], version: u64, stand: Stand) -> Reply {
     let mut body = Map::new();
     insert_bytes(&mut body, "key", key);
     insert_bytes(&mut body, "value", value);
@@ -91,18 +91,8 @@ fn as_object(key: &[u8], value: &[u8], version: u64, stand: Stand) -> Response<B
     json_ok(&Value::Object(body))
 }
 
-fn as_bytes(value: Bytes) -> Response<Body> {
-    let is_empty = value.is_empty();
+fn as_bytes(value: Bytes) -> Reply {
     let is_text = std::str::from_utf8(&value).is_ok();
     let content_type = if is_text { "text/plain; charset=utf-8" } else { "application/octet-stream" };
-    let mut response = answer::response(StatusCode::OK, content_type, value);
-
-    // Set the length explicitly, because over HTTP/2 an empty body gets no `Content-Length` otherwise.
-    if is_empty {
-        response.headers_mut().insert(CONTENT_LENGTH, 0.into());
-    }
-
-    // Values are arbitrary client data, so a browser must not render them as a page.
-    response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    response
+    Reply { is_value: true, ..answer::response(StatusCode::OK, content_type, value) }
 }

@@ -1,12 +1,11 @@
 //! `PUT`, `POST` and `DELETE` of `/kv/{key}`.
 
-use std::fmt::{self, Display, Write as _};
 use std::mem::take;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::http::header::LOCATION;
-use axum::http::{HeaderValue, Method, Request, Response, StatusCode, Uri};
+use axum::http::{HeaderValue, Method, StatusCode};
 use ringraft_client::{Ttl, result_of_commands, write_as_commands};
 use ringraft_net::wire::{Consistency, Operation, OperationResult, items};
 use serde_json::{Map, Value};
@@ -14,12 +13,13 @@ use serde_json::{Map, Value};
 use super::{no_result, raw_key};
 use crate::commands;
 use crate::errors::{Code, Failure};
-use crate::http::answer::{self, HandlerResult, Stand, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
+use crate::http::answer::{self, HandlerResult, insert_bytes, json_ok, json_with, replayed, tagged, text_ok};
 use crate::http::body::{self, BodyKind};
 use crate::http::headers::{self, Condition};
 use crate::http::query::{Query, decoded};
+use crate::http::reply::{Reply, Stand};
 use crate::once::Written;
-use crate::request_head::declared_length;
+use crate::request_head::{Head, Headers};
 use crate::settings::Forwarding;
 use crate::state::{GatewayState, WriteRoute};
 
@@ -58,6 +58,27 @@ struct WriteIntent {
     as_json: bool,
 }
 
+/// The body of a write.
+pub(super) enum Content<'a> {
+    /// All of it has arrived, and is within the bound.
+    Whole(&'a [u8]),
+    /// It is read from the connection. The head may have declared its length.
+    Unread(Body, Option<usize>),
+}
+
+/// Where a redirect leads, apart from the address of the node.
+struct Location {
+    scheme: &'static str,
+    path_and_query: String,
+}
+
+impl Location {
+    fn of(scheme: &'static str, path: &str, query: Option<&str>) -> Box<Self> {
+        let path_and_query = query.map_or_else(|| path.to_owned(), |query| [path, "?", query].concat());
+        Box::new(Self { scheme, path_and_query })
+    }
+}
+
 /// A write of one key whose head is parsed.
 pub(super) struct KeyWrite {
     state: GatewayState,
@@ -69,22 +90,23 @@ pub(super) struct KeyWrite {
     /// The idempotency key, if any.
     once: Option<Vec<u8>>,
     time_left: Duration,
-    /// The scheme and the URI of the request, if it may be redirected. A URI keeps the connection's buffer from being reused.
-    location: Option<Box<(&'static str, Uri)>>,
+    /// `Some` if the request may be redirected.
+    location: Option<Box<Location>>,
     /// `None` for `DELETE`.
     kind: Option<BodyKind>,
-    declared_bytes: Option<usize>,
-    body: Body,
 }
 
 impl KeyWrite {
-    pub(super) fn of(state: GatewayState, scheme: &'static str, request: &mut Request<Body>) -> Result<Self, Failure> {
+    pub(super) fn of(
+        state: GatewayState,
+        scheme: &'static str,
+        head: &Head<'_, impl Headers>,
+    ) -> Result<Self, Failure> {
         const KNOWN: [&str; 3] = ["timeout_ms", "ttl_ms", "keep_ttl"];
-        let body = take(request.body_mut());
-        let (uri, headers) = (request.uri(), request.headers());
-        let is_delete = request.method() == Method::DELETE;
+        let (raw, headers) = (raw_key(head.path), head.headers);
+        let is_delete = head.method == Method::DELETE;
 
-        let query = Query::of(uri, if is_delete { &KNOWN[..1] } else { &KNOWN })?;
+        let query = Query::parse(head.query, if is_delete { &KNOWN[..1] } else { &KNOWN })?;
         let time_left = query.timeout()?.unwrap_or(state.settings().request_timeout);
         let ttl_ms = query.number("ttl_ms", 1..=TTL_MS_MAX)?;
         let ttl = commands::ttl(ttl_ms, query.switch("keep_ttl")?)?;
@@ -92,7 +114,7 @@ impl KeyWrite {
         let condition = Condition::of(headers)?;
         let kind = if is_delete { None } else { Some(body::kind(headers)?) };
         let once = headers::idempotency_key(headers)?;
-        let verb = if kind == Some(BodyKind::Json) { Verb::of(raw_key(uri), request.method()) } else { Verb::None };
+        let verb = if kind == Some(BodyKind::Json) { Verb::of(raw, head.method) } else { Verb::None };
         let may_redirect = match state.settings().forwarding {
             Forwarding::Always => false,
             Forwarding::ExceptVerbs => verb != Verb::None,
@@ -101,21 +123,19 @@ impl KeyWrite {
 
         Ok(Self {
             state,
-            path_key: decoded(raw_key(uri))?,
+            path_key: decoded(raw)?,
             verb,
             condition,
             as_json: headers::wants_json(headers),
             ttl,
             once,
             time_left,
-            location: may_redirect.then(|| Box::new((scheme, uri.clone()))),
+            location: may_redirect.then(|| Location::of(scheme, head.path, head.query)),
             kind,
-            declared_bytes: declared_length(headers),
-            body,
         })
     }
 
-    pub(super) async fn answer(&mut self) -> HandlerResult {
+    pub(super) async fn answer(&mut self, content: &mut Content<'_>) -> HandlerResult {
         // If the path names the key, a redirect need not wait for the body.
         if self.verb == Verb::None
             && let Some(location) = self.location.take()
@@ -124,14 +144,15 @@ impl KeyWrite {
             return Ok(redirect);
         }
 
-        let WriteIntent { key, operation, shown, as_json } = match self.kind {
-            None => removal(take(&mut self.path_key), self.condition, self.as_json)?,
-            Some(kind) => {
-                let bytes = body::read_declared(self.declared_bytes, &mut self.body, self.state.settings()).await?;
+        let WriteIntent { key, operation, shown, as_json } = match (self.kind, &mut *content) {
+            (None, _) => removal(take(&mut self.path_key), self.condition, self.as_json)?,
+            (Some(kind), Content::Whole(bytes)) => self.intent(kind, bytes)?,
+            (Some(kind), Content::Unread(body, declared_bytes)) => {
+                let bytes = body::read_declared(*declared_bytes, body, self.state.settings()).await?;
                 self.intent(kind, &bytes)?
             }
         };
-        self.body = Body::empty();
+        *content = Content::Whole(&[]);
 
         if let Some(location) = &self.location
             && let Some(redirect) = redirect(&self.state, &key, location, &mut self.time_left).await
@@ -290,11 +311,15 @@ fn respond(
 fn set_line(key: &[u8], shown: &Shown<String>, stand: Stand) -> String {
     let (index, term) = (stand.position.index, stand.term);
     let mut line = String::with_capacity(4 * SHOWN_BYTES_MAX);
-    _ = write!(line, "✓ Committed SET {} = {shown} (index: {index}, term: {term})", Shown::<&str>::of(key));
+    line.push_str("✓ Committed SET ");
+    Shown::<&str>::of(key).append_to(&mut line);
+    line.push_str(" = ");
+    shown.append_to(&mut line);
+    line.extend([" (index: ", itoa::Buffer::new().format(index), ", term: ", itoa::Buffer::new().format(term), ")"]);
     line
 }
 
-fn unexpected_value(mut body: Map<String, Value>, current: Option<&[u8]>) -> Response<Body> {
+fn unexpected_value(mut body: Map<String, Value>, current: Option<&[u8]>) -> Reply {
     match current {
         Some(current) => insert_bytes(&mut body, "current", current),
         None => _ = body.insert("current".into(), Value::Null),
@@ -302,13 +327,13 @@ fn unexpected_value(mut body: Map<String, Value>, current: Option<&[u8]>) -> Res
     precondition_failed(body, "the value is not the expected one")
 }
 
-fn unexpected_version(mut body: Map<String, Value>, version: u64) -> Response<Body> {
+fn unexpected_version(mut body: Map<String, Value>, version: u64) -> Reply {
     body.insert("version".into(), version.into());
     let response = precondition_failed(body, "the version is not the expected one");
     if version == 0 { response } else { tagged(response, version) }
 }
 
-fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Response<Body> {
+fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Reply {
     let failure = Failure::new(Code::PreconditionFailed, message);
     body.extend(answer::object(failure.body()));
     json_with(StatusCode::PRECONDITION_FAILED, &Value::Object(body))
@@ -318,9 +343,9 @@ fn precondition_failed(mut body: Map<String, Value>, message: &str) -> Response<
 async fn redirect(
     state: &GatewayState,
     key: &[u8],
-    (scheme, uri): &(&str, Uri),
+    Location { scheme, path_and_query }: &Location,
     time_left: &mut Duration,
-) -> Option<Response<Body>> {
+) -> Option<Reply> {
     if state.writes_here(key) {
         return None;
     }
@@ -328,14 +353,13 @@ async fn redirect(
     let route = Box::pin(state.place_of(key, *time_left)).await;
     *time_left = time_left.saturating_sub(asked.elapsed());
     let WriteRoute::Elsewhere { group, leader, http: Some(address), .. } = route else { return None };
-    let path = uri.path_and_query().map_or(uri.path(), |path| path.as_str());
-    let location = HeaderValue::try_from(format!("{scheme}://{address}{path}")).ok()?;
+    let location = HeaderValue::try_from(format!("{scheme}://{address}{path_and_query}")).ok()?;
     let message = format!("node {} does not lead group {group}: node {leader} does", state.settings().node);
     let mut body = answer::object(Failure { leader: Some(leader), ..Failure::new(Code::NotLeader, message) }.body());
     body.insert("leaderAddr".into(), address.into());
     body.insert("group".into(), group.into());
     let mut response = json_with(Code::NotLeader.status(), &Value::Object(body));
-    response.headers_mut().insert(LOCATION, location);
+    response.other_headers.push((LOCATION, location));
     Some(response)
 }
 
@@ -354,11 +378,11 @@ impl<'a, T: From<&'a str>> Shown<T> {
     }
 }
 
-impl<T: Display> Display for Shown<T> {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl<T: AsRef<str>> Shown<T> {
+    fn append_to(&self, line: &mut String) {
         match self {
-            Self::Text(text) => text.fmt(formatter),
-            Self::Length(bytes) => write!(formatter, "({bytes} bytes)"),
+            Self::Text(text) => line.push_str(text.as_ref()),
+            Self::Length(bytes) => line.extend(["(", itoa::Buffer::new().format(*bytes), " bytes)"]),
         }
     }
 }
@@ -406,8 +430,9 @@ mod tests {
         run(async {
             let fake = Fake::start().await;
             let state = fake.state(|settings| settings.request_bytes_max = 70 << 10);
-            let request = Request::put("/kv/k").header("content-type", "text/plain").body(vec![b'v'; 70 << 10].into());
-            let refused = KeyWrite::of(state, "http", &mut request.unwrap()).unwrap().answer().await.unwrap_err();
+            let request = axum::http::Request::put("/kv/k").header("content-type", "text/plain").body(()).unwrap();
+            let mut write = KeyWrite::of(state, "http", &Head::of(&request)).unwrap();
+            let refused = write.answer(&mut Content::Whole(&vec![b'v'; 70 << 10])).await.unwrap_err();
             assert_eq!((refused.code, fake.script().requests), (Code::TooLarge, 0));
         });
     }
@@ -429,7 +454,11 @@ mod tests {
 
     #[test]
     fn lines_of_text_are_short_and_printable() {
-        let shown = |bytes: &[u8]| Shown::<&str>::of(bytes).to_string();
+        let shown = |bytes: &[u8]| {
+            let mut line = String::new();
+            Shown::<&str>::of(bytes).append_to(&mut line);
+            line
+        };
         assert_eq!(
             (shown(b"john_doe"), shown(b"\xff"), shown(b"a\nb")),
             ("john_doe".into(), "(1 bytes)".into(), "(3 bytes)".into())

@@ -19,7 +19,6 @@ use std::time::Duration;
 use h2::server::Builder;
 use h2::{Ping, PingPong};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::entrance::ClientEntrance;
@@ -34,11 +33,11 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// The connection is closed if a ping is unanswered for this long.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Serves the connection until it ends. `stopped` turns true when the gateway stops.
+/// Serves the connection until it ends. `stopped` returns when the gateway stops.
 pub(crate) async fn serve(
     socket: impl AsyncRead + AsyncWrite + Unpin,
     entrance: ClientEntrance,
-    stopped: watch::Receiver<bool>,
+    stopped: impl Future<Output = ()>,
     settings: &Settings,
 ) -> io::Result<()> {
     turns::run(socket, |socket| accept_calls(socket, entrance, stopped, settings)).await
@@ -47,7 +46,7 @@ pub(crate) async fn serve(
 async fn accept_calls(
     socket: impl AsyncRead + AsyncWrite + Unpin,
     entrance: ClientEntrance,
-    mut stopped: watch::Receiver<bool>,
+    stopped: impl Future<Output = ()>,
     settings: &Settings,
 ) -> io::Result<()> {
     let (stream_window, connection_window) = http2_windows(settings);
@@ -60,7 +59,7 @@ async fn accept_calls(
     let has_got_call = AtomicBool::new(false);
     let pings = connection.ping_pong().expect("it is taken only here");
     let mut client_is_gone = pin!(keep_alive(pings, &has_got_call));
-    let mut stopped = pin!(async move { _ = stopped.wait_for(|stopped| *stopped).await });
+    let mut stopped = pin!(stopped);
     let mut is_stopping = false;
 
     loop {

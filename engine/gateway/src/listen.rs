@@ -397,7 +397,7 @@ async fn connection<S: HttpSocket>(
     admission: Admission,
     settings: &Arc<Settings>,
 ) -> Result<(), AnyError> {
-    let Admission { routes, stopped, mut slot, open: _open } = admission;
+    let Admission { routes, mut stopped, mut slot, open: _open } = admission;
     let is_loopback = stream.local_address()?.ip().to_canonical().is_loopback();
     let connection = Arc::new(ClientOutbox::new(settings));
     let unverified =
@@ -417,6 +417,7 @@ async fn connection<S: HttpSocket>(
     let mut serving = JoinSet::<Result<(), AnyError>>::new();
     let of_task = Arc::clone(settings);
     if is_http2 {
+        let stopped = async move { _ = stopped.wait_for(|stopped| *stopped).await };
         serving.spawn(async move { Ok(http2::serve(stream, entrance, stopped, &of_task).await?) });
     } else {
         serving.spawn(async move { Ok(http1::serve(stream, entrance, stopped, &of_task).await?) });

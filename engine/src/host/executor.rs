@@ -57,7 +57,7 @@ use ringraft_wal::glommio::DiskCompletions;
 use tracing::{error, info, warn};
 
 pub(super) use self::accept::accept_forever;
-use super::machine::clock::{now, now_us, thread_cpu_us};
+use super::machine::clock::{core_times, now, now_us, thread_cpu_us};
 use super::machine::resources::ResidentMemory;
 use super::machine::sharing::give_way;
 use super::maintenance::repair::HostRepair;
@@ -478,6 +478,7 @@ impl ShardHost {
         if shard.is_sample_due() {
             shard.observe_cpu_time(thread_cpu_us());
         }
+        shard.observe_core(core_times);
 
         for loss in shard.take_losses() {
             error!("{loss}");

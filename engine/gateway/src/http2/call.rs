@@ -33,11 +33,12 @@ pub(super) fn begin(request: Request<RecvStream>, mut reply: SendResponse<Bytes>
     });
 
     if is_grpc && let Some(mut call) = entrance.begin_call(&mut request) {
-        tokio::spawn(async move {
+        // Without the box, tokio would copy the whole future when it begins the task, and again when it ends it.
+        tokio::spawn(Box::pin(async move {
             let response = call.answer(&mut poll_fn(|context| reply.poll_reset(context))).await?;
             drop(call);
             send(&mut reply, response, is_grpc).await
-        });
+        }));
         return;
     }
 

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicUsize;
 
 use axum::Router;
 use axum::body::{Body, Bytes};
+use axum::extract::Request;
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, DATE};
 use futures_lite::stream::{self, StreamExt};
 use h2::Reason;
@@ -174,8 +175,9 @@ async fn serve_one(
 ) -> io::Result<()> {
     let settings = Settings::default();
     let entrance = Entrance::of_routes(&guards(&settings, None), routes);
-    let (source, outbox) = (Arc::new(RequestSource::default()), Arc::new(ClientOutbox::new(&settings)));
-    super::serve(socket, |request| entrance.call(&source, &outbox, request), stopped, &settings).await
+    let outbox = Arc::new(ClientOutbox::new(&settings));
+    let entrance = ClientEntrance::new(Arc::new(entrance), RequestSource::default(), outbox, None);
+    super::serve(socket, entrance, stopped, &settings).await
 }
 
 #[test]

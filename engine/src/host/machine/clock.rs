@@ -9,6 +9,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustix::time::{ClockId, clock_gettime};
 
 use crate::ports::io::Now;
+use crate::rounds::CoreTimes;
 
 /// Microseconds since the machine was started.
 pub(in crate::host) fn now_us() -> u64 {
@@ -40,6 +41,14 @@ pub(in crate::host) fn now() -> Now {
 /// Identifies this run of the process by its start time.
 pub(in crate::host) fn incarnation() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
+}
+
+/// How long this thread has run, and has waited in a run queue. The file's first two fields have that in nanoseconds (Linux,
+/// `Documentation/scheduler/sched-stats.rst`). Some kernels lack the file.
+pub(in crate::host) fn core_times() -> Option<CoreTimes> {
+    let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
+    let mut times_us = text.split(' ').map(|field| Some(field.parse::<u64>().ok()? / 1_000));
+    Some(CoreTimes { ran_us: times_us.next()??, waited_us: times_us.next()?? })
 }
 
 #[cfg(test)]

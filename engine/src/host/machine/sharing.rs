@@ -10,7 +10,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use super::clock::now_us;
+use super::clock::{core_times, now_us};
 
 /// The window over which the thread's waits for a core are measured, in microseconds. A shorter start has no pauses.
 const WINDOW_US: u64 = 200_000;
@@ -52,19 +52,12 @@ impl Sharing {
 /// Blocks the thread for a few milliseconds if other processes want its core. Call it after each step of a start.
 pub(in crate::host) fn give_way() {
     let mut sharing = SHARING.get();
-    let pause_us = sharing.pause_us(now_us(), || run_queue_us().unwrap_or(0));
+    let pause_us = sharing.pause_us(now_us(), || core_times().unwrap_or_default().waited_us);
     if pause_us > 0 {
         std::thread::sleep(Duration::from_micros(pause_us));
         sharing.resumed_us = now_us();
     }
     SHARING.set(sharing);
-}
-
-/// The total time that this thread has waited in a run queue. The file's second field has it in nanoseconds (Linux,
-/// `Documentation/scheduler/sched-stats.rst`). Some kernels lack the file.
-fn run_queue_us() -> Option<u64> {
-    let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;
-    Some(text.split(' ').nth(1)?.parse::<u64>().ok()? / 1_000)
 }
 
 #[cfg(test)]

@@ -124,3 +124,6 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for JoiningSocket<S> {
         Pin::new(&mut self.socket).poll_shutdown(context)
     }
 }
+
+#[cfg(test)]
+mod tests;

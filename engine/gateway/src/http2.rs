@@ -4,7 +4,7 @@
 //! reset with `NO_ERROR` to its route as a complete one.
 //!
 //! Invariants:
-//! - Each call has a task of its own (`call.rs`), on the thread of its connection.
+//! - A whole call for one key runs in the task of its connection. Any other call has a task of its own, on the same thread.
 //! - After each [`PING_INTERVAL`] without a new call, the client must answer a ping, or its connection is closed.
 //! - When the gateway stops, the client is told to begin no further call, and the open ones are finished.
 
@@ -16,6 +16,8 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
+use futures_lite::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use h2::server::Builder;
 use h2::{Ping, PingPong};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -61,16 +63,21 @@ async fn accept_calls(
     let mut client_is_gone = pin!(keep_alive(pings, &has_got_call));
     let mut stopped = pin!(stopped);
     let mut is_stopping = false;
+    let mut whole_calls = FuturesUnordered::new();
 
     loop {
-        // Accepting comes first, so that a burst of calls polls the rest only once. It ends when the turn has read enough.
+        // The calls come first, so that all responses that are ready share one write. Accepting comes next, so that a burst
+        // of calls polls the rest only once. It ends when the turn has read enough.
         tokio::select! {
             biased;
+            Some(_) = whole_calls.next() => {}
             accepted = connection.accept() => {
                 let Some(accepted) = accepted else { return Ok(()) };
                 let (request, reply) = accepted.map_err(io::Error::other)?;
                 has_got_call.store(true, Relaxed);
-                call::begin(request, reply, &entrance);
+                if let Some(call) = call::begin(request, reply, &entrance) {
+                    whole_calls.push(call);
+                }
             }
             () = &mut stopped, if !is_stopping => {
                 connection.graceful_shutdown();

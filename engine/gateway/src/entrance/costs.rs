@@ -1,7 +1,7 @@
 //! Tests how much memory a request for one key allocates, from the entrance to the cluster and back.
 //!
 //! Hundreds of requests wait at a time, so what each allocates has left the CPU's cache when it is used again. The counts
-//! include the futures, which are boxed, and the client of the cluster. They leave out hyper and h2.
+//! include the client of the cluster, and on the general way the futures, which are boxed there. They leave out hyper and h2.
 
 use axum::body::Body;
 use http_body_util::BodyExt;
@@ -19,8 +19,13 @@ fn grpc_message(fields: &[u8]) -> Vec<u8> {
     [&[0][..], &(fields.len() as u32).to_be_bytes(), fields].concat()
 }
 
+async fn read_to_end(mut response: Response<impl HttpBody + Unpin>) {
+    assert!(response.status() == 200 && !response.headers().contains_key("grpc-status"), "{:?}", response.headers());
+    while response.frame().await.is_some() {}
+}
+
 /// The allocations of one such request and their bytes, rounded down.
-fn cost(method: &str, path: &str, kind: &str, body: &[u8]) -> (u64, u64) {
+fn cost(is_whole: bool, method: &str, path: &str, kind: &str, body: &[u8]) -> (u64, u64) {
     // Only this thread's allocations count, so the node runs on another one.
     let elsewhere = Builder::new_current_thread().enable_all().build().unwrap();
     let fake = elsewhere.block_on(Fake::start());
@@ -32,7 +37,7 @@ fn cost(method: &str, path: &str, kind: &str, body: &[u8]) -> (u64, u64) {
     let state = runtime.block_on(async { fake.state(|_| {}) });
     let outbox = Arc::new(ClientOutbox::new(state.settings()));
     let entrance = Entrance::of_clients(&Arc::new(Guards { state, node: Arc::default(), spans: None }), true, true);
-    let source = Arc::new(RequestSource::default());
+    let entrance = ClientEntrance::new(Arc::new(entrance), RequestSource::default(), outbox, None);
 
     let requests = |count| -> Vec<Request> {
         let head = || Request::builder().method(method).uri(path).header("content-type", kind);
@@ -40,10 +45,15 @@ fn cost(method: &str, path: &str, kind: &str, body: &[u8]) -> (u64, u64) {
     };
     let answer = |requests: Vec<Request>| {
         runtime.block_on(async {
-            for request in requests {
-                let mut response = entrance.call(&source, &outbox, request).await.unwrap();
-                assert!(response.status() == 200 && !response.headers().contains_key("grpc-status"), "{response:?}");
-                while response.frame().await.is_some() {}
+            for mut request in requests {
+                if !is_whole {
+                    read_to_end(entrance.answer(request).await.unwrap()).await;
+                } else if let Some(mut call) = entrance.begin_call(&mut request) {
+                    read_to_end(call.answer(&mut std::future::pending::<()>()).await.unwrap()).await;
+                } else {
+                    let mut whole = entrance.begin_request(&Head::of(&request), body.len()).unwrap();
+                    assert_eq!(whole.answer(body).await.status, 200);
+                }
             }
         });
     };
@@ -64,17 +74,19 @@ fn a_request_for_one_key_allocates_little() {
 
     // The bytes have a tenth to spare, because the size of a future depends on the compiler.
     let cases = [
-        ("GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 22, 2_500),
-        ("PUT", "/kv/key", "text/plain", &VALUE, 22, 2_500),
-        ("POST", "/kv.v1.KVService/Get", "application/grpc", &get, 19, 2_900),
-        ("POST", "/kv.v1.KVService/Put", "application/grpc", &put, 18, 2_500),
+        (true, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 0, 0),
+        (true, "PUT", "/kv/key", "text/plain", &VALUE, 0, 0),
+        (true, "POST", "/kv.v1.KVService/Get", "application/grpc", &get, 0, 0),
+        (true, "POST", "/kv.v1.KVService/Put", "application/grpc", &put, 0, 0),
+        (false, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 22, 2_500),
+        (false, "PUT", "/kv/key", "text/plain", &VALUE, 22, 2_500),
     ];
 
     let mut excesses = Vec::new();
-    for (method, path, kind, body, count_max, bytes_max) in cases {
-        let (count, bytes) = cost(method, path, kind, body);
+    for (is_whole, method, path, kind, body, count_max, bytes_max) in cases {
+        let (count, bytes) = cost(is_whole, method, path, kind, body);
         if count > count_max || bytes > bytes_max {
-            excesses.push(format!("{method} {path}: {count} allocations of {bytes} bytes"));
+            excesses.push(format!("{method} {path}, whole {is_whole}: {count} allocations of {bytes} bytes"));
         }
     }
     assert!(excesses.is_empty(), "{excesses:#?}");

@@ -21,8 +21,12 @@ use crate::date;
 use crate::entrance::ClientEntrance;
 use crate::request_head::{declared_length, is_grpc};
 
-/// Answers a call, in a task of its own.
-pub(super) fn begin(request: Request<RecvStream>, mut reply: SendResponse<Bytes>, entrance: &ClientEntrance) {
+/// Answers a call in a task of its own. A whole call is too short to be worth one, so it is returned for the caller to run.
+pub(super) fn begin(
+    request: Request<RecvStream>,
+    mut reply: SendResponse<Bytes>,
+    entrance: &ClientEntrance,
+) -> Option<impl Future<Output = Option<()>> + use<>> {
     let unread_bytes = declared_length(request.headers());
     let is_grpc = is_grpc(request.headers());
 
@@ -33,13 +37,11 @@ pub(super) fn begin(request: Request<RecvStream>, mut reply: SendResponse<Bytes>
     });
 
     if is_grpc && let Some(mut call) = entrance.begin_call(&mut request) {
-        // Without the box, tokio would copy the whole future when it begins the task, and again when it ends it.
-        tokio::spawn(Box::pin(async move {
+        return Some(async move {
             let response = call.answer(&mut poll_fn(|context| reply.poll_reset(context))).await?;
             drop(call);
             send(&mut reply, response, is_grpc).await
-        }));
-        return;
+        });
     }
 
     let mut answering = entrance.answer(request);
@@ -52,6 +54,7 @@ pub(super) fn begin(request: Request<RecvStream>, mut reply: SendResponse<Bytes>
         drop(answering);
         send(&mut reply, response, is_grpc).await
     });
+    None
 }
 
 /// Sends the head of a response at once, and returns the future that sends its body. It yields `None` if the call is reset.

@@ -59,6 +59,8 @@ pub(super) struct TurnSocket<S>(Arc<Mutex<Turn<S>>>);
 struct Turn<S> {
     /// Its limit is what this turn may still read.
     socket: Take<S>,
+    /// The socket has had no more input in this turn, and wakes the task when it has.
+    is_drained: bool,
     unsent: Vec<u8>,
 }
 
@@ -80,7 +82,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Turn<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TurnSocket<S> {
     fn new(socket: S) -> Self {
-        Self(Arc::new(Mutex::new(Turn { socket: socket.take(0), unsent: Vec::new() })))
+        Self(Arc::new(Mutex::new(Turn { socket: socket.take(0), is_drained: false, unsent: Vec::new() })))
     }
 
     fn share(&self) -> Self {
@@ -92,7 +94,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TurnSocket<S> {
     }
 
     fn begin_turn(&self) {
-        self.lock().socket.set_limit(READ_BYTES_MAX);
+        let mut turn = self.lock();
+        turn.socket.set_limit(READ_BYTES_MAX);
+        turn.is_drained = false;
     }
 
     fn end_turn(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -107,12 +111,19 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TurnSocket<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for TurnSocket<S> {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let socket = &mut self.lock().socket;
-        if socket.limit() == 0 {
+        // The library reads again before each call that it hands out.
+        let mut turn = self.lock();
+        if turn.is_drained {
+            return Poll::Pending;
+        }
+        if turn.socket.limit() == 0 {
             context.waker().wake_by_ref();
             return Poll::Pending;
         }
-        Pin::new(socket).poll_read(context, buffer)
+
+        let read = Pin::new(&mut turn.socket).poll_read(context, buffer);
+        turn.is_drained = read.is_pending();
+        read
     }
 }
 

@@ -11,7 +11,7 @@
 //! Invariants:
 //! - Every request but a whole one passes [`Guards::pass`]: metrics, traces, credentials, `Host` and `Origin`, and the
 //!   draining of its body.
-//! - A request that is refused there takes neither a permit nor memory for its body.
+//! - A request that is refused there takes neither a permit nor memory beyond the buffer of its connection.
 
 mod client;
 

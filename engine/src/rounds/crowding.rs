@@ -1,8 +1,11 @@
 //! Notices that other threads keep the shard from its core.
 //!
-//! On such a *crowded* machine a request spends most of its time in queues for a core, and each round adds to those queues.
-//! So fewer rounds answer sooner, although each request is held longer. An example is three nodes on two cores, under
-//! 256 gRPC clients: each shard runs for 15% of the time, and waits for a core for 28%.
+//! On such a *crowded* machine a request spends most of its time in queues for a core. Each round adds to those queues,
+//! because it wakes the followers and the gateways. So `Rounds::gap_us` spaces the rounds further apart, which answers sooner
+//! although each request is held longer.
+//!
+//! An example is three nodes on two cores, under 256 gRPC clients: each shard runs for 15% of the time, and waits for a core
+//! for 25%.
 //!
 //! Invariant: a shard that has a core to itself is never crowded, however busy it is.
 

@@ -10,8 +10,8 @@
 //!
 //! # Invariants
 //!
-//! - The short way refuses nothing. It leaves a request to the general way if a guard or a limit objects, and that way gives
-//!   the refusal.
+//! - A request that lacks a token, comes from a foreign web page, or exceeds `requests_max` is left to the general way, which
+//!   gives the refusal. Permissions and the limits of users are checked by the handler, on both ways.
 //! - A node that makes spans has no short way.
 
 use std::cell::Cell;
@@ -102,7 +102,8 @@ impl ClientEntrance {
         Some((source, lane.admit(Arc::clone(&self.outbox), is_grpc).ok()?))
     }
 
-    fn settle(&self) {
+    /// Notes that the head of a request has arrived, so the connection keeps its slot.
+    pub(crate) fn settle(&self) {
         if let Some(ticket) = self.ticket.take() {
             ticket.settle();
         }

@@ -126,21 +126,23 @@ impl WholeCall {
                 answer = kv::put(call, message) => answer.map(|message| encoded(&message)),
                 _ = left => return None,
             },
-            (Ok(call), KeyMessage::Get(message)) => read(call, message, admitted, left).await?,
+            // Boxed, so that the future of a put stays small.
+            (Ok(call), KeyMessage::Get(message)) => Box::pin(read(call, message, admitted, left)).await?,
             (Err(status), _) => Err(status.clone()),
         };
 
-        let (mut response, body) = match answer {
+        let (response, body) = match answer {
             Ok(bytes) => {
                 let trailers = HeaderMap::from_iter([(Status::GRPC_STATUS, HeaderValue::from_static("0"))]);
-                (Response::new(()), WholeBody { bytes: bytes.into(), trailers: Some(trailers) })
+                let mut response = Response::new(());
+                *response.headers_mut() = HeaderMap::from_iter([(CONTENT_TYPE, GRPC_CONTENT_TYPE)]);
+                (response, WholeBody { bytes: bytes.into(), trailers: Some(trailers) })
             }
             Err(status) => (status.into_http(), WholeBody::default()),
         };
         if let Some(counted) = self.counted.take() {
             counted.answered(&response);
         }
-        response.headers_mut().insert(CONTENT_TYPE, GRPC_CONTENT_TYPE);
         Some(response.map(|()| admitted.outgoing(body)))
     }
 }
@@ -162,7 +164,8 @@ async fn read(
             _ = &mut *left => return None,
         }
 
-        // A read keeps its turn until the cluster replies, so that a client gains none by cancelling it.
+        // A read keeps its turn until the cluster replies, so that a client gains none by cancelling it. It counts among the
+        // requests in progress for as long.
         let answer = kv::get(call, &mut message.clone()).await.map(|message| encoded(&message));
         if poll_once(&mut *left).await.is_some() {
             return None;

@@ -38,15 +38,25 @@ struct Received {
 
 impl Visitor {
     fn of(state: &GatewayState) -> Self {
+        Self::served_by(state, true)
+    }
+
+    /// Without hyper, the connection ends where it would leave the short way.
+    fn served_by(state: &GatewayState, has_hyper: bool) -> Self {
         let settings = state.settings().clone();
         let guards = Arc::new(Guards { state: state.clone(), node: Arc::default(), spans: None });
         let routes = Arc::new(Entrance::of_clients(&guards, true, true));
         let outbox = Arc::new(ClientOutbox::new(&settings));
-        let entrance = ClientEntrance::new(routes, RequestSource::default(), outbox, None);
+        let mut entrance = ClientEntrance::new(routes, RequestSource::default(), outbox, None);
 
-        let (near, far) = duplex(16 << 10);
+        let (near, mut far) = duplex(16 << 10);
         let (stop, stopped) = watch::channel(false);
-        let served = tokio::spawn(async move { serve(far, entrance, stopped, &settings).await });
+        let served = tokio::spawn(async move {
+            if has_hyper {
+                return serve(far, entrance, stopped, &settings).await;
+            }
+            whole::serve(&mut far, &mut entrance, &stopped, &settings).await.map(drop)
+        });
         Self { socket: BufReader::new(near), stop, served }
     }
 
@@ -129,11 +139,10 @@ fn both_ways_give_the_same_response() {
             let fake = fake_with(&value).await;
             fake.script().leader = leader;
             let state = fake.state(|settings| settings.forwarding = crate::Forwarding::Never);
-            let (mut short, mut general) = (Visitor::of(&state), Visitor::of(&state));
+            let (mut short, mut general) = (Visitor::served_by(&state, false), Visitor::of(&state));
             general.ask(PROBE).await;
 
             for request in &requests {
-                assert!(matches!(shape(request.as_bytes()), Parsed::Whole(..)), "{request}");
                 assert_eq!(short.ask(request).await, general.ask(request).await, "{request}");
             }
         });
@@ -179,8 +188,9 @@ fn a_connection_without_a_next_request_is_closed() {
     run(async {
         let fake = fake_with(b"").await;
         let state = fake.state(|settings| settings.head_timeout = Duration::from_millis(200));
-        for next in ["", &GET[..9]] {
-            let mut visitor = Visitor::of(&state);
+        for next in ["", "\r\n", &GET[..9]] {
+            // Under hyper, the time would begin anew.
+            let mut visitor = Visitor::served_by(&state, false);
             assert_eq!(visitor.ask(&[GET, next].concat()).await.status, "HTTP/1.1 200 OK");
             assert!(visitor.served.await.unwrap().is_err());
         }
@@ -192,7 +202,8 @@ fn a_stop_closes_a_connection_after_its_current_request() {
     run(async {
         let fake = Fake::start().await;
         let state = fake.state(|_| {});
-        let (idle, mut busy) = (Visitor::of(&state), Visitor::of(&state));
+        let (mut idle, mut busy) = (Visitor::of(&state), Visitor::of(&state));
+        idle.ask("GET /kv/%zz HTTP/1.1\r\nHost: x\r\n\r\nGE").await;
         busy.send("GET /kv/k?timeout_ms=500 HTTP/1.1\r\nHost: x\r\n\r\n").await;
         until(|| fake.script().requests > 0).await;
 

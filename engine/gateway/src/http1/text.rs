@@ -1,6 +1,6 @@
 //! The bytes of a whole request and of its response, in HTTP/1.1.
 //!
-//! Invariant: a request counts as whole only if no parser could find another end for it. It has no header that changes its
+//! Invariant: a request counts as whole only if hyper would find the same end for it. It has no header that changes its
 //! framing or its connection, and at most one length. All other bytes, right or wrong, are left to hyper.
 
 use std::mem::MaybeUninit;
@@ -12,19 +12,21 @@ use httparse::{Header, Status};
 
 use crate::date;
 use crate::http::reply::{HeaderText, Reply};
-use crate::request_head::{Head, Headers};
+use crate::request_head::{HEAD_BYTES_MAX, Head, Headers};
 
 /// The longest whole request, with its body. It is below each bound that hyper has for a head.
 pub(super) const REQUEST_BYTES_MAX: usize = 60 << 10;
-const HEADERS_MAX: usize = 32;
+/// hyper has the same bound, so it refuses at once an unfinished head that is left to it.
+const HEADERS_MAX: usize = 100;
 
 /// What the bytes of a connection begin with.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Parsed<T> {
     /// A whole request, and the place of its body. The request ends with that.
     Whole(T, Range<usize>),
-    /// Further bytes may make it a whole request.
-    Partial,
+    PartialHead,
+    /// It is a whole request once the rest of its body has arrived.
+    PartialBody,
     Other,
 }
 
@@ -34,7 +36,7 @@ pub(super) fn parse<T>(input: &[u8], take: impl FnOnce(&Head<'_, &[Header<'_>]>,
     let mut request = httparse::Request::new(&mut []);
     let head_bytes = match request.parse_with_uninit_headers(input, &mut headers) {
         Ok(Status::Complete(bytes)) => bytes,
-        Ok(Status::Partial) if input.len() < REQUEST_BYTES_MAX => return Parsed::Partial,
+        Ok(Status::Partial) if input.len() < HEAD_BYTES_MAX => return Parsed::PartialHead,
         Ok(Status::Partial) | Err(_) => return Parsed::Other,
     };
     let headers = &*request.headers;
@@ -53,12 +55,21 @@ pub(super) fn parse<T>(input: &[u8], take: impl FnOnce(&Head<'_, &[Header<'_>]>,
         return Parsed::Other;
     }
     if input.len() < end {
-        return Parsed::Partial;
+        return Parsed::PartialBody;
     }
 
     let (path, query) = target.split_once('?').map_or((target, None), |(path, query)| (path, Some(query)));
     let head = Head { method: &method, authority: None, path, query, headers: &headers };
     take(&head, body_bytes).map_or(Parsed::Other, |taken| Parsed::Whole(taken, head_bytes..end))
+}
+
+/// The length of the empty lines at the beginning. Some clients send one behind a body (RFC 9112 2.2).
+pub(super) fn empty_lines_bytes(input: &[u8]) -> usize {
+    let mut rest = input;
+    while let Some(behind) = rest.strip_prefix(b"\r\n").or_else(|| rest.strip_prefix(b"\n")) {
+        rest = behind;
+    }
+    input.len() - rest.len()
 }
 
 /// Whether this is a path, with or without a query, that hyper would take as it is.
@@ -67,7 +78,7 @@ fn is_plain(target: &str) -> bool {
     target.starts_with('/') && target.bytes().all(is_allowed)
 }
 
-/// The length of the body, unless a header asks for more than one response on a connection that stays open.
+/// The length of the body. It is `None` if a header changes the framing or the connection, or the length is in doubt.
 fn body_length(headers: &impl Headers) -> Option<usize> {
     let stays_open = headers.all(CONNECTION).all(|option| option.eq_ignore_ascii_case(b"keep-alive"));
     if !stays_open || headers.has(TRANSFER_ENCODING) || headers.has(EXPECT) || headers.has(UPGRADE) {

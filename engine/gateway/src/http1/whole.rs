@@ -1,4 +1,5 @@
 //! Serves the whole requests of an HTTP/1.1 connection, one after the other, until another kind of request comes.
+//! From then on, hyper keeps the connection.
 //!
 //! A *whole* request is for one key, and has arrived with its body (`entrance/client.rs`). It is parsed where it was received,
 //! and its response is written from its fields. hyper would build a map of headers for each, a channel for the body, and a
@@ -6,8 +7,9 @@
 //!
 //! Invariants:
 //! - Every byte that is not answered here goes to hyper, from the beginning of its request.
-//! - A request is dropped when its client closes the connection.
-//! - The connection is closed if it is idle for `head_timeout`, or takes no piece of a response for `write_timeout`.
+//! - A request is dropped when its client closes the connection, unless that client has sent further bytes.
+//! - The connection is closed if its next head takes longer than `head_timeout`, or if it takes no piece of a response for
+//!   `write_timeout`.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -24,10 +26,11 @@ use super::text::{self, Parsed};
 use crate::entrance::ClientEntrance;
 use crate::http::reply::Reply;
 use crate::limits::answers::PIECE_BYTES;
+use crate::request_head::HEAD_BYTES_MAX;
 use crate::settings::Settings;
 
-/// How long the rest of a request is awaited. Many clients send the head and the body apart. A slower one goes to hyper,
-/// which has the timeouts and their errors.
+/// How long the rest of a body is awaited. Many clients send the head and the body apart. A slower one goes to hyper,
+/// which has the timeout and its error.
 const PATIENCE: Duration = Duration::from_millis(100);
 /// The least space for one read. The buffer doubles from there, so that short requests keep it short.
 const READ_BYTES_MIN: usize = 1 << 10;
@@ -47,36 +50,38 @@ pub(super) async fn serve(
     settings: &Settings,
 ) -> io::Result<Option<Vec<u8>>> {
     let mut input = Vec::new();
-    let mut idle_timer = pin!(sleep(settings.head_timeout));
+    let mut head_timer = pin!(sleep(settings.head_timeout));
     let mut stopping = pin!(async { _ = stopped.clone().wait_for(|stopped| *stopped).await });
 
-    loop {
-        // Await the next request, unless the client has sent it behind the last one.
-        if input.is_empty() {
-            idle_timer.as_mut().reset(Instant::now() + settings.head_timeout);
-            tokio::select! {
-                biased;
-                count = receive(socket, &mut input) => if count? == 0 {
-                    break;
-                },
-                () = &mut idle_timer => return Err(io::Error::other("the client has sent no request in time")),
-                () = &mut stopping => break,
-            }
-        }
-
+    'requests: loop {
+        head_timer.as_mut().reset(Instant::now() + settings.head_timeout);
         let mut patient_until = None;
         let (mut request, body) = loop {
-            match text::parse(&input, |head, body_bytes| entrance.begin_request(head, body_bytes)) {
+            input.drain(..text::empty_lines_bytes(&input));
+            let parsed = match input.is_empty() {
+                true => Parsed::PartialHead,
+                false => text::parse(&input, |head, body_bytes| entrance.begin_request(head, body_bytes)),
+            };
+
+            match parsed {
                 Parsed::Whole(request, body) => break (request, body),
                 Parsed::Other => return Ok(Some(input)),
-                Parsed::Partial => {}
-            }
-            let until = *patient_until.get_or_insert_with(|| Instant::now() + PATIENCE);
-            let Ok(count) = Box::pin(timeout_at(until, receive(socket, &mut input))).await else {
-                return Ok(Some(input));
-            };
-            if count? == 0 {
-                return Ok(Some(input));
+                Parsed::PartialHead => tokio::select! {
+                    biased;
+                    is_open = receive_head(socket, &mut input) => if !is_open? {
+                        break 'requests;
+                    },
+                    () = &mut head_timer => return Err(io::Error::other("the client has sent no request in time")),
+                    () = &mut stopping => break 'requests,
+                },
+                Parsed::PartialBody => {
+                    entrance.settle();
+                    let until = *patient_until.get_or_insert_with(|| Instant::now() + PATIENCE);
+                    let received = Box::pin(timeout_at(until, receive(socket, &mut input))).await;
+                    if received.unwrap_or(Ok(0))? == 0 {
+                        return Ok(Some(input));
+                    }
+                }
             }
         };
 
@@ -106,6 +111,21 @@ pub(super) async fn serve(
 async fn receive(socket: &mut (impl AsyncRead + Unpin), input: &mut Vec<u8>) -> io::Result<usize> {
     input.reserve(READ_BYTES_MIN);
     socket.read_buf(input).await
+}
+
+/// Receives more of a head, until it is worth parsing again. Returns `false` if the connection has ended.
+async fn receive_head(socket: &mut (impl AsyncRead + Unpin), input: &mut Vec<u8>) -> io::Result<bool> {
+    loop {
+        let known_bytes = input.len();
+        if receive(socket, input).await? == 0 {
+            return Ok(false);
+        }
+
+        // To parse after each byte of a long line would take quadratic time. But the first bytes show another protocol.
+        if known_bytes == 0 || input[known_bytes..].contains(&b'\n') || input.len() >= HEAD_BYTES_MAX {
+            return Ok(true);
+        }
+    }
 }
 
 /// Returns if the connection ends before it has another byte.

@@ -15,6 +15,7 @@
 //! All connections share one cluster client, so one connection's reads delay the others. A connection may therefore
 //! have only as many reads in flight or waiting for space as would fit its space, assuming each is as large as its last
 //! one. Further reads wait for a turn. A read whose client has left keeps its turn until the cluster replies.
+//! The short way of HTTP/1.1 has one request at a time, and so takes no turns.
 //!
 //! Responses are opaque here. Streams are exempt: watches have their own limit.
 
@@ -349,9 +350,15 @@ impl Admitted {
     }
 
     /// The body of the response. It keeps the request's slot and its space until it is written.
-    pub(crate) fn outgoing(&mut self, body: WholeBody) -> Outgoing {
+    pub(crate) fn outgoing(&mut self, mut body: WholeBody) -> Outgoing {
         let hold = Hold::new(Arc::clone(&self.connection), self.slot.take(), self.space.take());
-        Outgoing { body, hold }
+        if body.bytes.len() > PIECE_BYTES {
+            return Outgoing { body, shared_hold: Some(Arc::new(hold)) };
+        }
+
+        // Most responses are one piece, which shares its hold with no other.
+        body.bytes = Bytes::from_owner(OnlyPiece { bytes: body.bytes, _hold: hold });
+        Outgoing { body, shared_hold: None }
     }
 
     /// Gives a response its body back.
@@ -504,8 +511,8 @@ struct Hold {
 }
 
 impl Hold {
-    fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Option<Box<Space>>) -> Arc<Self> {
-        Arc::new(Self { mark: connection.progress.begin(), connection, _held: (slot, space) })
+    fn new(connection: Arc<ClientOutbox>, slot: Option<OwnedSemaphorePermit>, space: Option<Box<Space>>) -> Self {
+        Self { mark: connection.progress.begin(), connection, _held: (slot, space) }
     }
 }
 
@@ -515,7 +522,19 @@ impl Drop for Hold {
     }
 }
 
-/// A piece of a response, dropped once it is written.
+/// A short response, dropped once it is written.
+struct OnlyPiece {
+    bytes: Bytes,
+    _hold: Hold,
+}
+
+impl AsRef<[u8]> for OnlyPiece {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// A piece of a long response, dropped once it is written.
 struct Piece {
     bytes: Bytes,
     hold: Arc<Hold>,
@@ -539,7 +558,8 @@ impl Drop for Piece {
 /// The body of an answer.
 pub(crate) struct Outgoing {
     body: WholeBody,
-    hold: Arc<Hold>,
+    /// `None` if the bytes are an [`OnlyPiece`].
+    shared_hold: Option<Arc<Hold>>,
 }
 
 impl HttpBody for Outgoing {
@@ -551,8 +571,12 @@ impl HttpBody for Outgoing {
         if length == 0 {
             return Poll::Ready(self.body.trailers.take().map(|trailers| Ok(Frame::trailers(trailers))));
         }
-        let piece = Piece { bytes: self.body.bytes.split_to(length), hold: Arc::clone(&self.hold) };
-        Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(piece)))))
+        let bytes = self.body.bytes.split_to(length);
+        let piece = match &self.shared_hold {
+            Some(hold) => Bytes::from_owner(Piece { bytes, hold: Arc::clone(hold) }),
+            None => bytes,
+        };
+        Poll::Ready(Some(Ok(Frame::data(piece))))
     }
 
     fn is_end_stream(&self) -> bool {

@@ -74,10 +74,10 @@ fn a_request_for_one_key_allocates_little() {
 
     // The bytes have a tenth to spare, because the size of a future depends on the compiler.
     let cases = [
-        (true, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 0, 0),
-        (true, "PUT", "/kv/key", "text/plain", &VALUE, 0, 0),
-        (true, "POST", "/kv.v1.KVService/Get", "application/grpc", &get, 0, 0),
-        (true, "POST", "/kv.v1.KVService/Put", "application/grpc", &put, 0, 0),
+        (true, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 9, 600),
+        (true, "PUT", "/kv/key", "text/plain", &VALUE, 8, 680),
+        (true, "POST", "/kv.v1.KVService/Get", "application/grpc", &get, 14, 1_130),
+        (true, "POST", "/kv.v1.KVService/Put", "application/grpc", &put, 12, 730),
         (false, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 22, 2_500),
         (false, "PUT", "/kv/key", "text/plain", &VALUE, 22, 2_500),
     ];

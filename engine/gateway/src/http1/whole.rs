@@ -31,7 +31,7 @@ use crate::settings::Settings;
 
 /// How long the rest of a body is awaited. Many clients send the head and the body apart. A slower one goes to hyper,
 /// which has the timeout and its error.
-const PATIENCE: Duration = Duration::from_millis(100);
+const BODY_WAIT: Duration = Duration::from_millis(100);
 /// The least space for one read. The buffer doubles from there, so that short requests keep it short.
 const READ_BYTES_MIN: usize = 1 << 10;
 /// A body up to this length is copied behind its head, because the kernel takes longer for `writev` than for `send`.
@@ -55,7 +55,7 @@ pub(super) async fn serve(
 
     'requests: loop {
         head_timer.as_mut().reset(Instant::now() + settings.head_timeout);
-        let mut patient_until = None;
+        let mut body_deadline = None;
         let (mut request, body) = loop {
             input.drain(..text::empty_lines_bytes(&input));
             let parsed = match input.is_empty() {
@@ -76,7 +76,7 @@ pub(super) async fn serve(
                 },
                 Parsed::PartialBody => {
                     entrance.settle();
-                    let until = *patient_until.get_or_insert_with(|| Instant::now() + PATIENCE);
+                    let until = *body_deadline.get_or_insert_with(|| Instant::now() + BODY_WAIT);
                     let received = Box::pin(timeout_at(until, receive(socket, &mut input))).await;
                     if received.unwrap_or(Ok(0))? == 0 {
                         return Ok(Some(input));

@@ -36,8 +36,9 @@ impl Crowding {
         self.recent.waited_us = self.recent.waited_us * 3 / 4 + waited_us;
     }
 
-    /// Whether the thread has lately waited for a core longer than it has run.
+    /// Whether the thread has lately waited for a core a third longer than it has run. The two times are about equal on a
+    /// machine that still keeps up with its load, where a longer hold would only add latency.
     pub(super) fn is_crowded(&self) -> bool {
-        self.recent.waited_us > self.recent.ran_us
+        3 * self.recent.waited_us > 4 * self.recent.ran_us
     }
 }

@@ -7,9 +7,9 @@ use std::time::Instant;
 
 use axum::http::{Method, Response, StatusCode};
 use ringraft_net::protocols::{RequestEnd, RequestProtocol, RequestTime};
-use tonic::{Code, Status};
+use tonic::Code;
 
-use crate::request_head::{BATCH, Head, Headers, is_grpc, is_read, is_stream};
+use crate::request_head::{BATCH, Head, Headers, grpc_code, is_grpc, is_read, is_stream};
 use crate::settings::OwnNode;
 
 /// A request that is counted when this is dropped.
@@ -39,11 +39,10 @@ impl CountedRequest {
     /// Records the outcome from the response head. A failed gRPC call has no message, so its status is in the headers
     /// and not in the trailers.
     pub(crate) fn answered<B>(self, response: &Response<B>) {
-        let code = response.headers().get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes()));
-        self.ended(code, response.status());
+        self.ended(grpc_code(response.headers()), response.status());
     }
 
-    /// Records the outcome from the `code` of a failed gRPC call, or else from the HTTP status.
+    /// Records the outcome from the `code` of a gRPC call, or else from the HTTP status.
     pub(crate) fn ended(mut self, code: Option<Code>, status: StatusCode) {
         self.end = match (code, status.as_u16()) {
             (Some(Code::Ok | Code::NotFound | Code::FailedPrecondition), _)

@@ -35,7 +35,7 @@ use crate::grpc::keys::{self, KeyCalls};
 use crate::http::{self, kv};
 use crate::limits::answers::{ClientOutbox, Handling, answered};
 use crate::limits::leftovers::Leftovers;
-use crate::request_head::{Head, is_grpc};
+use crate::request_head::{Head, Headers, is_grpc};
 use crate::settings::OwnNode;
 use crate::state::GatewayState;
 use crate::telemetry::{Spans, TracedRequest};
@@ -98,8 +98,10 @@ impl Guards {
     ) -> Answering {
         let settings = self.state.settings();
         let counted = CountedRequest::of(&Head::of(&request), &self.node);
-        let traced =
-            self.spans.as_ref().and_then(|spans| TracedRequest::begin(spans, &mut request, route, source.scheme));
+        let traced = self.trace(&Head::of(&request), route, source);
+        if let Some(traced) = &traced {
+            request.extensions_mut().insert(traced.writes());
+        }
         let leftovers = Leftovers::of(&mut request, settings);
 
         let refusal = callers::refusal(&request, &source.identity, &self.state)
@@ -109,6 +111,16 @@ impl Guards {
             None => handle(request),
         };
         Answering { handling, leftovers, counted, traced }
+    }
+
+    /// Begins the span of a request, if this node makes spans and samples it.
+    fn trace(
+        &self,
+        head: &Head<'_, impl Headers>,
+        route: Option<&str>,
+        source: &RequestSource,
+    ) -> Option<Box<TracedRequest>> {
+        TracedRequest::begin(self.spans.as_ref()?, head, route, source.scheme)
     }
 
     /// Puts the guards before all routes, and before the answers for unknown routes and methods.

@@ -31,6 +31,7 @@ mod http1;
 mod http2;
 mod limits;
 mod listen;
+mod observed;
 mod once;
 mod operator;
 mod pacing;

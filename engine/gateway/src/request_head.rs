@@ -75,6 +75,11 @@ pub(crate) fn is_grpc(headers: &impl Headers) -> bool {
     headers.first(CONTENT_TYPE).is_some_and(|kind| kind.starts_with(b"application/grpc"))
 }
 
+/// The status in the trailers of a gRPC response, or in the head of one that has no message.
+pub(crate) fn grpc_code(headers: &HeaderMap) -> Option<tonic::Code> {
+    headers.get(tonic::Status::GRPC_STATUS).map(|code| tonic::Code::from_bytes(code.as_bytes()))
+}
+
 /// Whether a call of this path changes nothing.
 pub(crate) fn is_read(path: &str) -> bool {
     READS.contains(&path)

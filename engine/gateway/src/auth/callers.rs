@@ -29,6 +29,7 @@ use crate::errors::Failure;
 use crate::grpc::status;
 use crate::request_head::{Headers, is_grpc};
 use crate::state::{ClientNames, GatewayState};
+use crate::telemetry::SampledWrites;
 
 /// The authentication state of a connection or request.
 #[derive(Clone, Debug)]
@@ -79,13 +80,15 @@ impl RequestSource {
         Arc::new(Self { identity, ..**self })
     }
 
-    /// The state with the caller's permissions, for the request that has these `extensions`.
-    pub(crate) fn authorize(&self, state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
+    /// The state with the caller's permissions. It notes the writes of a `sampled` request.
+    pub(crate) fn authorize(
+        &self,
+        state: &GatewayState,
+        sampled: Option<Arc<SampledWrites>>,
+    ) -> Result<GatewayState, Failure> {
         match &self.identity {
             ClientIdentity::Watching => Ok(state.for_watchers()),
-            ClientIdentity::Named(names) => {
-                Ok(state.for_client(names.clone())?.noting_writes(extensions.get().cloned()))
-            }
+            ClientIdentity::Named(names) => Ok(state.for_client(names.clone())?.noting_writes(sampled)),
             ClientIdentity::Unnamed(unverified) => Err(state.unknown_from(unverified.from, TokenError::Missing)),
             ClientIdentity::Wrong(from, error) => Err(state.unknown_from(*from, *error)),
         }
@@ -129,7 +132,7 @@ pub(crate) struct CallerState(pub(crate) GatewayState);
 
 /// The state with the caller's permissions, for gRPC requests.
 pub(crate) fn asked(state: &GatewayState, extensions: &Extensions) -> Result<GatewayState, Failure> {
-    RequestSource::of(extensions).authorize(state, extensions)
+    RequestSource::of(extensions).authorize(state, extensions.get().cloned())
 }
 
 impl FromRequestParts<GatewayState> for CallerState {

@@ -12,7 +12,7 @@
 //!
 //! - A request that lacks a token, comes from a foreign web page, or exceeds `requests_max` is left to the general way, which
 //!   gives the refusal. Permissions and the limits of users are checked by the handler, on both ways.
-//! - A node that makes spans has no short way.
+//! - A request has the same metrics and the same span on both ways.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -23,10 +23,11 @@ use super::{Answering, Entrance};
 use crate::auth::callers::{ClientIdentity, RequestSource};
 use crate::auth::origin;
 use crate::counting::CountedRequest;
-use crate::grpc::keys::{KeyMessage, WholeCall};
+use crate::grpc::keys::{self, KeyMessage, WholeCall};
 use crate::http::kv::{self, WholeRequest};
 use crate::limits::answers::{Admitted, ClientOutbox, Lane};
 use crate::limits::slots::SlotTicket;
+use crate::observed::ObservedRequest;
 use crate::request_head::{Head, Headers, is_grpc};
 
 /// Takes the requests of one connection.
@@ -64,8 +65,8 @@ impl ClientEntrance {
 
         let (source, mut admitted) = self.admit(head, guards.state.http_lane(), false)?;
         admitted.count_arrived(body_bytes).ok()?;
-        let counted = CountedRequest::of(head, &guards.node);
-        Some(WholeRequest::new(&guards.state, &source, head, admitted, counted))
+        let observed = self.observe(head, kv::ROUTE, &source);
+        Some(WholeRequest::new(&guards.state, &source, head, admitted, observed))
     }
 
     /// Begins a gRPC call, and takes its headers and its message. Returns `None` if it must take the general way.
@@ -77,8 +78,17 @@ impl ClientEntrance {
 
         let (source, mut admitted) = self.admit(&Head::of(request), guards.state.grpc_lane(), true)?;
         let message = KeyMessage::take(request, &mut admitted, guards.state.settings().body_bytes_max)?;
-        let counted = CountedRequest::of(&Head::of(request), &guards.node);
-        Some(WholeCall::new(&guards.state, &source, request, message, admitted, counted))
+        let observed = self.observe(&Head::of(request), keys::ROUTE, &source);
+        Some(WholeCall::new(&guards.state, &source, request, message, admitted, observed))
+    }
+
+    /// It must be called only once the short way is certain, or the general way would report the request again.
+    fn observe(&self, head: &Head<'_, impl Headers>, route: &str, source: &RequestSource) -> ObservedRequest {
+        let guards = &self.entrance.guards;
+        ObservedRequest {
+            counted: CountedRequest::of(head, &guards.node),
+            traced: guards.trace(head, Some(route), source),
+        }
     }
 
     /// Admits a request to its lane, unless anything speaks against the short way. It also returns who has sent it.
@@ -90,7 +100,7 @@ impl ClientEntrance {
     ) -> Option<(Arc<RequestSource>, Admitted)> {
         self.settle();
         let guards = &self.entrance.guards;
-        if guards.spans.is_some() || self.outbox.is_full() {
+        if self.outbox.is_full() {
             return None;
         }
 

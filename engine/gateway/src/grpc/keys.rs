@@ -10,12 +10,12 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Response};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 use axum::response::IntoResponse;
 use futures_lite::future::poll_once;
 use prost::Message;
-use tonic::Status;
 use tonic::metadata::{GRPC_CONTENT_TYPE, MetadataMap};
+use tonic::{Code, Status};
 use tower::Service;
 
 use super::call::CallContext;
@@ -24,10 +24,10 @@ use super::proto::kv::kv_service_server::KvServiceServer;
 use super::proto::kv::{GetRequest, PutRequest};
 use super::{ANSWER_BYTES_MAX, status};
 use crate::auth::callers::RequestSource;
-use crate::counting::CountedRequest;
 use crate::errors::Failure;
 use crate::limits::answers::{Admitted, Handling, Outgoing, WholeBody};
 use crate::limits::bodies::arrived;
+use crate::observed::ObservedRequest;
 use crate::state::GatewayState;
 
 /// The start of the path of each call.
@@ -96,7 +96,7 @@ pub(crate) struct WholeCall {
     context: Result<CallContext, Status>,
     message: KeyMessage,
     admitted: Admitted,
-    counted: Option<CountedRequest>,
+    observed: ObservedRequest,
 }
 
 /// The message of a response with the bytes before it, or the call's error.
@@ -110,11 +110,11 @@ impl WholeCall {
         request: &mut Request,
         message: KeyMessage,
         admitted: Admitted,
-        counted: Option<CountedRequest>,
+        observed: ObservedRequest,
     ) -> Self {
-        let state = source.authorize(state, request.extensions()).map_err(status::of);
+        let state = source.authorize(state, observed.writes()).map_err(status::of);
         let metadata = MetadataMap::from_headers(std::mem::take(request.headers_mut()));
-        Self { context: state.and_then(|state| CallContext::of(state, &metadata)), message, admitted, counted }
+        Self { context: state.and_then(|state| CallContext::of(state, &metadata)), message, admitted, observed }
     }
 
     /// The response, or `None` if the client has left. `left` returns when it does.
@@ -131,6 +131,9 @@ impl WholeCall {
             (Err(status), _) => Err(status.clone()),
         };
 
+        let code = answer.as_ref().map_or_else(Status::code, |_| Code::Ok);
+        self.observed.answered(Some(code), StatusCode::OK);
+
         let (response, body) = match answer {
             Ok(bytes) => {
                 let trailers = HeaderMap::from_iter([(Status::GRPC_STATUS, HeaderValue::from_static("0"))]);
@@ -140,9 +143,6 @@ impl WholeCall {
             }
             Err(status) => (status.into_http(), WholeBody::default()),
         };
-        if let Some(counted) = self.counted.take() {
-            counted.answered(&response);
-        }
         Some(response.map(|()| admitted.outgoing(body)))
     }
 }

@@ -13,8 +13,7 @@ use std::sync::Arc;
 use std::task::{self, Poll, ready};
 
 use axum::body::{Body, Bytes, HttpBody};
-use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderName, Method};
+use axum::http::{HeaderName, Method, StatusCode};
 use axum::response::Response;
 use hyper::body::{Frame, SizeHint};
 use opentelemetry::propagation::{Extractor, TextMapPropagator};
@@ -26,7 +25,7 @@ use tonic::Code;
 
 use super::writes::{SampledWrites, WriteQueue};
 use super::{Spans, number};
-use crate::request_head::is_grpc;
+use crate::request_head::{Head, Headers, grpc_code, is_grpc};
 
 /// The suffix of a gRPC service's route.
 const GRPC_ROUTE_END: &str = "/{*method}";
@@ -35,6 +34,9 @@ const METHOD_BYTES_MAX: usize = 64;
 /// Codes that are the server's fault by the semantic conventions; others are the caller's.
 const GRPC_FAULTS: [Code; 6] =
     [Code::Unknown, Code::DeadlineExceeded, Code::Unimplemented, Code::Internal, Code::Unavailable, Code::DataLoss];
+/// The headers that name the parent of a span, by W3C's Trace Context.
+static PARENT_HEADERS: [HeaderName; 2] =
+    [HeaderName::from_static("traceparent"), HeaderName::from_static("tracestate")];
 /// The HTTP methods that may appear in a span.
 static METHODS: [Method; 9] = [
     Method::GET,
@@ -72,10 +74,10 @@ pub(crate) struct TracedRequest {
 }
 
 impl TracedRequest {
-    /// Begins the span of a request, if it is sampled. Its handler then finds [`SampledWrites`] among the extensions.
+    /// Begins the span of a request, if it is sampled.
     pub(crate) fn begin(
         spans: &Spans,
-        request: &mut Request,
+        head: &Head<'_, impl Headers>,
         route: Option<&str>,
         scheme: &'static str,
     ) -> Option<Box<Self>> {
@@ -83,8 +85,8 @@ impl TracedRequest {
             return None;
         }
 
-        let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &Headers(request.headers()));
-        let service = route.filter(|_| is_grpc(request.headers())).and_then(|route| route.strip_suffix(GRPC_ROUTE_END));
+        let parent = TraceContextPropagator::new().extract_with_context(&Context::new(), &ParentHeaders(head.headers));
+        let service = route.filter(|_| is_grpc(head.headers)).and_then(|route| route.strip_suffix(GRPC_ROUTE_END));
         // Decide on sampling first, and only name spans that are recorded.
         let builder = spans.tracer.span_builder("").with_kind(SpanKind::Server);
         let mut span = spans.tracer.build_with_context(builder, &parent);
@@ -94,40 +96,41 @@ impl TracedRequest {
 
         span.set_attribute(KeyValue::new("raft.node", number(spans.node)));
         match service {
-            Some(service) => name_grpc(&mut span, service.trim_start_matches('/'), request.uri().path()),
-            None => name_http(&mut span, request, route, scheme),
+            Some(service) => name_grpc(&mut span, service.trim_start_matches('/'), head.path),
+            None => name_http(&mut span, head.method, route, scheme),
         }
 
         let writes = SampledWrites::new(span.span_context().clone());
-        request.extensions_mut().insert(Arc::clone(&writes));
         Some(Box::new(Self { span, is_grpc: service.is_some(), writes, queue: Arc::clone(&spans.writes) }))
+    }
+
+    /// Where the request's handler must note its writes.
+    pub(crate) fn writes(&self) -> Arc<SampledWrites> {
+        Arc::clone(&self.writes)
     }
 
     /// Lets the span end with the body of this response.
     pub(crate) fn end_with(mut self, response: Response) -> Response {
-        self.answered(&response);
-
-        // The writes are queued only here. A handler may outlive a client that has left, and with it the span.
-        self.queue.add(&self.writes);
+        self.answered(grpc_code(response.headers()), response.status());
         response.map(|body| Body::new(TracedBody { body, call: self }))
     }
 
-    /// Records the status from the response head.
-    fn answered(&mut self, response: &Response) {
+    /// Records the outcome: the `code` of a gRPC call if it is known yet, or the `status` of another request.
+    pub(crate) fn answered(&mut self, code: Option<Code>, status: StatusCode) {
+        // The writes are queued only here. A handler may outlive a client that has left, and with it the span.
+        self.queue.add(&self.writes);
+
         if self.is_grpc {
-            return self.ended_grpc(response.headers());
+            return self.ended_grpc(code);
         }
-        let status = response.status();
         self.span.set_attribute(KeyValue::new("http.response.status_code", i64::from(status.as_u16())));
         if status.is_server_error() {
             self.failed(status.as_str().to_owned());
         }
     }
 
-    /// Records the gRPC status from the trailers, or from the head of a trailers-only response.
-    fn ended_grpc(&mut self, headers: &HeaderMap) {
-        let Some(code) = headers.get("grpc-status") else { return };
-        let code = Code::from_bytes(code.as_bytes());
+    fn ended_grpc(&mut self, code: Option<Code>) {
+        let Some(code) = code else { return };
         self.span.set_attribute(KeyValue::new("rpc.grpc.status_code", code as i64));
         if GRPC_FAULTS.contains(&code) {
             self.failed((code as i32).to_string());
@@ -140,9 +143,9 @@ impl TracedRequest {
     }
 }
 
-fn name_http(span: &mut Span, request: &Request, route: Option<&str>, scheme: &'static str) {
+fn name_http(span: &mut Span, method: &Method, route: Option<&str>, scheme: &'static str) {
     // A client can send any text as the method.
-    let known = METHODS.iter().find(|known| *known == request.method());
+    let known = METHODS.iter().find(|known| *known == method);
     let name = known.map_or("HTTP", Method::as_str);
     span.update_name(route.map_or_else(|| name.to_owned(), |route| format!("{name} {route}")));
     span.set_attribute(KeyValue::new("http.request.method", known.map_or("_OTHER", Method::as_str)));
@@ -163,15 +166,16 @@ fn name_grpc(span: &mut Span, service: &str, path: &str) {
 }
 
 /// Request headers, from which the parent span is extracted.
-struct Headers<'a>(&'a HeaderMap);
+struct ParentHeaders<'a, H>(&'a H);
 
-impl Extractor for Headers<'_> {
+impl<H: Headers> Extractor for ParentHeaders<'_, H> {
     fn get(&self, key: &str) -> Option<&str> {
-        self.0.get(key)?.to_str().ok()
+        let name = PARENT_HEADERS.iter().find(|name| name.as_str() == key)?;
+        self.0.texts(name.clone()).next()?
     }
 
     fn keys(&self) -> Vec<&str> {
-        self.0.keys().map(HeaderName::as_str).collect()
+        PARENT_HEADERS.iter().map(HeaderName::as_str).collect()
     }
 }
 
@@ -195,7 +199,7 @@ impl HttpBody for TracedBody {
                 if self.call.is_grpc
                     && let Some(trailers) = frame.trailers_ref()
                 {
-                    self.call.ended_grpc(trailers);
+                    self.call.ended_grpc(grpc_code(trailers));
                 }
             }
             Some(Err(_)) => self.call.failed(String::from("body")),

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{Extensions, Method, Request, Response};
+use axum::http::{Method, Request, Response};
 use axum::response::IntoResponse;
 
 use self::read::KeyRead;
@@ -27,11 +27,12 @@ use self::write::{Content, KeyWrite};
 use super::answer::HandlerResult;
 use super::reply::Reply;
 use crate::auth::callers::RequestSource;
-use crate::counting::CountedRequest;
 use crate::errors::{Code, Failure};
 use crate::limits::answers::{Admitted, Handling};
+use crate::observed::ObservedRequest;
 use crate::request_head::{Head, Headers, declared_length};
 use crate::state::GatewayState;
+use crate::telemetry::SampledWrites;
 
 /// The path prefix of all routes in this file.
 pub(super) const PREFIX: &str = "/kv/";
@@ -53,7 +54,7 @@ pub(crate) fn is_direct(method: &Method, path: &str, has_body: bool) -> bool {
 /// Answers a request that has passed the router, and its limits there.
 pub(super) async fn routed(State(state): State<GatewayState>, mut request: Request<Body>) -> HandlerResult {
     let source = RequestSource::of(request.extensions());
-    let parsed = KeyRequest::of(&state, &source, &Head::of(&request), request.extensions())?;
+    let parsed = KeyRequest::of(&state, &source, &Head::of(&request), request.extensions().get().cloned())?;
     match parsed {
         KeyRequest::Read(read) => read.answer().await,
         KeyRequest::Write(mut write) => write.answer(&mut content_of(&mut request)).await,
@@ -71,7 +72,7 @@ pub(crate) fn answer(
     mut request: Request<Body>,
 ) -> Handling {
     admitted.count_body(&mut request);
-    let parsed = KeyRequest::of(state, source, &Head::of(&request), request.extensions());
+    let parsed = KeyRequest::of(state, source, &Head::of(&request), request.extensions().get().cloned());
     match parsed {
         Ok(KeyRequest::Read(read)) => {
             let read = Arc::new(read);
@@ -100,7 +101,7 @@ fn content_of(request: &mut Request<Body>) -> Content<'static> {
 pub(crate) struct WholeRequest {
     parsed: Result<KeyRequest, Failure>,
     admitted: Admitted,
-    counted: Option<CountedRequest>,
+    observed: ObservedRequest,
 }
 
 impl WholeRequest {
@@ -109,9 +110,9 @@ impl WholeRequest {
         source: &RequestSource,
         head: &Head<'_, impl Headers>,
         admitted: Admitted,
-        counted: Option<CountedRequest>,
+        observed: ObservedRequest,
     ) -> Self {
-        Self { parsed: KeyRequest::of(state, source, head, &Extensions::new()), admitted, counted }
+        Self { parsed: KeyRequest::of(state, source, head, observed.writes()), admitted, observed }
     }
 
     pub(crate) async fn answer(&mut self, body: &[u8]) -> Reply {
@@ -138,9 +139,7 @@ impl WholeRequest {
         };
 
         admitted.release_body();
-        if let Some(counted) = self.counted.take() {
-            counted.ended(None, reply.status);
-        }
+        self.observed.answered(None, reply.status);
         reply
     }
 }
@@ -164,9 +163,9 @@ impl KeyRequest {
         state: &GatewayState,
         source: &RequestSource,
         head: &Head<'_, impl Headers>,
-        extensions: &Extensions,
+        sampled: Option<Arc<SampledWrites>>,
     ) -> Result<Self, Failure> {
-        let state = source.authorize(state, extensions)?;
+        let state = source.authorize(state, sampled)?;
         if matches!(*head.method, Method::GET | Method::HEAD) {
             return KeyRead::of(state, head).map(Self::Read);
         }

@@ -1,5 +1,7 @@
 //! `ringraft watch`: every change of the keys with a prefix, as it happens.
 
+use std::io::{BufWriter, Write};
+use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -12,6 +14,7 @@ use super::list::{LockKeyFilter, for_people};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
+use crate::output::{self, StandardOutput};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -55,58 +58,83 @@ impl WatchKeys {
         !self.filter.shows(&change.key, &self.prefix)
     }
 
-    fn print(&self, message: &WatchMessage) {
-        if let Some(line) = if self.target.json { Some(object(message).to_string()) } else { text(message) } {
-            println!("{line}");
+    fn print(&self, message: &WatchMessage, out: &mut Lines) -> Result<()> {
+        if self.target.json {
+            writeln!(out, "{}", object(message))?;
+        } else if let Some(line) = text(message) {
+            writeln!(out, "{line}")?;
         }
+        Ok(())
     }
 }
 
+/// The lines of a burst of changes share a system call.
+type Lines = BufWriter<StandardOutput>;
+
+/// Awaits the `next` message. If it has not arrived yet, the lines before it are written first.
+async fn flushed_before<T>(next: impl Future<Output = T>, out: &mut Lines) -> Result<T> {
+    let mut next = pin!(next);
+    tokio::select! {
+        biased;
+        message = &mut next => return Ok(message),
+        () = std::future::ready(()) => out.flush()?,
+    }
+    Ok(next.await)
+}
+
 pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
-    let mut left = arguments.count.unwrap_or(u64::MAX);
+    let count = arguments.count.unwrap_or(u64::MAX);
     client::with_client(&arguments.target, async |client| {
-        if arguments.list {
-            return list_and_watch(&client, arguments, left).await;
-        }
-        let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
-        let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;
-        while left > 0
-            && let Some(message) = watch.next().await
-        {
-            let message = message.context("the watch ended")?;
-            if matches!(&message, WatchMessage::Change(change) if arguments.hides(change)) {
-                continue;
-            }
-            arguments.print(&message);
-            left -= u64::from(matches!(message, WatchMessage::Change(_)));
-        }
-        Ok(SUCCESS)
+        let mut out = BufWriter::new(output::standard());
+        let watched = match arguments.list {
+            true => list_and_watch(&client, arguments, count, &mut out).await,
+            false => watch(&client, arguments, count, &mut out).await,
+        };
+        out.flush()?;
+        watched.map(|()| SUCCESS)
     })
 }
 
-async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64) -> Result<CommandOutcome> {
+async fn watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut Lines) -> Result<()> {
+    let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
+    let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;
+    while left > 0
+        && let Some(message) = flushed_before(watch.next(), out).await?
+    {
+        let message = message.context("the watch ended")?;
+        if matches!(&message, WatchMessage::Change(change) if arguments.hides(change)) {
+            continue;
+        }
+        arguments.print(&message, out)?;
+        left -= u64::from(matches!(message, WatchMessage::Change(_)));
+    }
+    Ok(())
+}
+
+async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut Lines) -> Result<()> {
     let mut watch = client.list_and_watch(arguments.prefix.clone(), Duration::MAX).await.context("cannot watch")?;
     let mut is_complete = false;
     while left > 0
-        && let Some(message) = watch.next().await
+        && let Some(message) = flushed_before(watch.next(), out).await?
     {
         match message.context("the watch ended")? {
             ListWatchMessage::Change(change) if arguments.hides(&change) => {}
             ListWatchMessage::Change(change) => {
-                arguments.print(&WatchMessage::Change(change));
+                arguments.print(&WatchMessage::Change(change), out)?;
                 left -= u64::from(is_complete);
             }
             mark => {
                 is_complete = mark == ListWatchMessage::Complete;
                 let word = if is_complete { "complete" } else { "reset" };
-                println!(
-                    "{}",
-                    if arguments.target.json { json!({ "type": word }).to_string() } else { word.to_owned() }
-                );
+                if arguments.target.json {
+                    writeln!(out, "{}", json!({ "type": word }))?;
+                } else {
+                    writeln!(out, "{word}")?;
+                }
             }
         }
     }
-    Ok(SUCCESS)
+    Ok(())
 }
 
 fn text(message: &WatchMessage) -> Option<String> {

@@ -122,8 +122,8 @@ settings! {
         /// How many flushes of a shard's log may overlap.
         flushes_in_flight_max: u32 = 2, 1..=64, "flushes", "RINGRAFT_FLUSHES_IN_FLIGHT_MAX", own;
         /// Longest time that a write waits for other writes under steady load, so that they share a flush. 0: a write
-        /// waits only for the writes in flight. A client that is the only writer never waits. While a shard waits for a CPU
-        /// core much longer than it runs, the bound is four times as long.
+        /// waits only for the writes in flight. A client that is the only writer never waits. Under a high load on a machine
+        /// that is short of CPU cores, the bound is four times as long.
         commit_delay_max_us: u64 = 1_500, 0..=100_000, "microseconds", "RINGRAFT_COMMIT_DELAY_MAX_US", own + reload;
         /// Largest batch that a single flush makes durable.
         batch_bytes_max: u64 = 1_048_576, 131_072..=8_388_608, "bytes", "RINGRAFT_BATCH_BYTES_MAX", own;

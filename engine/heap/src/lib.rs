@@ -82,7 +82,7 @@ pub struct Allocator;
 // SAFETY: each method hands its arguments to the same method of mimalloc, and returns its result. A block that grows may be
 // moved by those methods, as in the default of `realloc`. Samples hold addresses only as numbers.
 unsafe impl GlobalAlloc for Allocator {
-    #[inline]
+    // Neither this nor `dealloc` is inlined, because the crate of the binary is hardly optimised.
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         allocated(unsafe { MiMalloc.alloc(layout) }, layout.size())
     }
@@ -104,7 +104,6 @@ unsafe impl GlobalAlloc for Allocator {
         allocated(unsafe { MiMalloc.realloc(memory, layout, bytes) }, bytes)
     }
 
-    #[inline]
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         freeing(memory);
         if purge::is_released(layout.size()) {

@@ -1,7 +1,8 @@
 //! Tests how much memory a request for one key allocates, from the entrance to the cluster and back.
 //!
 //! Hundreds of requests wait at a time, so what each allocates has left the CPU's cache when it is used again. The counts
-//! include the client of the cluster, and on the general way the futures, which are boxed there. They leave out hyper and h2.
+//! include the client of the cluster, and on the general way the futures, which are boxed there, and the buffers
+//! of tonic. They leave out hyper and h2.
 
 use axum::body::Body;
 use http_body_util::BodyExt;
@@ -80,6 +81,8 @@ fn a_request_for_one_key_allocates_little() {
         (true, "POST", "/kv.v1.KVService/Put", "application/grpc", &put, 12, 730),
         (false, "GET", "/kv/key?consistency=linearizable", "text/plain", &[][..], 22, 2_500),
         (false, "PUT", "/kv/key", "text/plain", &VALUE, 22, 2_500),
+        (false, "POST", "/kv.v1.KVService/Get", "application/grpc", &get, 39, 9_900),
+        (false, "POST", "/kv.v1.KVService/Put", "application/grpc", &put, 28, 9_000),
     ];
 
     let mut excesses = Vec::new();

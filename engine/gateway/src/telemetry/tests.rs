@@ -8,6 +8,7 @@ use std::time::{Instant, SystemTime};
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
+use axum::http::request::Builder;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::Response;
 use axum::routing::{any, get, post};
@@ -24,8 +25,11 @@ use ringraft_net::wire::Position;
 use super::writes::WRITES_MAX;
 use super::*;
 use crate::auth::callers::RequestSource;
-use crate::fake::guards;
+use crate::entrance::{ClientEntrance, Entrance, Guards};
+use crate::fake::{Fake, guards, run};
 use crate::http::profile_router;
+use crate::limits::answers::ClientOutbox;
+use crate::request_head::Head;
 use crate::settings::Settings;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
@@ -164,6 +168,61 @@ async fn only_the_writes_of_sampled_requests_wait_for_their_steps_and_not_too_ma
         }
         assert_eq!(spans.writes.take().len(), expected, "{ratio}");
     }
+}
+
+/// Answers a request on the short way, which must take it, or on the general way.
+async fn answer_for_key(entrance: &ClientEntrance, is_whole: bool, head: Builder, body: &'static [u8]) {
+    let mut request = head.body(Body::from(body)).unwrap();
+    if !is_whole {
+        entrance.answer(request).await.unwrap().into_body().collect().await.unwrap();
+    } else if let Some(mut call) = entrance.begin_call(&mut request) {
+        call.answer(&mut pending::<()>()).await.unwrap();
+    } else {
+        let mut whole = entrance.begin_request(&Head::of(&request), body.len()).expect("the short way takes it");
+        whole.answer(body).await;
+    }
+}
+
+#[test]
+fn a_whole_request_takes_the_short_way_and_has_the_same_span_there() {
+    run(async {
+        let fake = Fake::start().await;
+        fake.script().value = Some(b"value".to_vec());
+        let state = fake.state(|_| {});
+        let outbox = Arc::new(ClientOutbox::new(state.settings()));
+
+        // Only the caller's header has these requests sampled.
+        let (spans, memory) = spans(0.0);
+        let guards = Arc::new(Guards { state, node: Arc::default(), spans: Some(spans.clone()) });
+        let entrance = Arc::new(Entrance::of_clients(&guards, true, true));
+        let entrance = ClientEntrance::new(entrance, RequestSource::default(), outbox, None);
+
+        let (key, bad_consistency) = (b"\0\0\0\0\x03\x0a\x01k", b"\0\0\0\0\x05\x0a\x01k\x10\x09");
+        for (method, path, kind, body, writes, outcome) in [
+            ("PUT", "/kv/k", "text/plain", &b"value"[..], 1, ("http.response.status_code", "200")),
+            ("GET", "/kv/k", "text/plain", b"", 0, ("http.response.status_code", "200")),
+            ("GET", "/kv/k?unknown=1", "text/plain", b"", 0, ("http.response.status_code", "400")),
+            ("POST", "/kv.v1.KVService/Put", "application/grpc", key, 1, ("rpc.grpc.status_code", "0")),
+            ("POST", "/kv.v1.KVService/Get", "application/grpc", key, 0, ("rpc.grpc.status_code", "0")),
+            ("POST", "/kv.v1.KVService/Get", "application/grpc", bad_consistency, 0, ("rpc.grpc.status_code", "3")),
+        ] {
+            let head = || Request::builder().method(method).uri(path).header("content-type", kind);
+            let mut of_ways = Vec::new();
+            for is_whole in [false, true] {
+                answer_for_key(&entrance, is_whole, head(), body).await;
+                assert_eq!((memory.take().len(), spans.writes.take().len()), (0, 0), "{path} is not sampled");
+
+                let sampled = head().header("traceparent", format!("00-{TRACE}-{PARENT}-01"));
+                answer_for_key(&entrance, is_whole, sampled.header("tracestate", "a=b"), body).await;
+                let [span] = <[_; 1]>::try_from(memory.take()).unwrap();
+                assert_eq!(span.parent_span_id, SpanId::from_hex(PARENT).unwrap());
+                assert_eq!(span.span_context.trace_state().get("a"), Some("b"));
+                assert_eq!((attribute(&span, outcome.0).as_str(), spans.writes.take().len()), (outcome.1, writes));
+                of_ways.push((span.name, span.attributes, span.status));
+            }
+            assert_eq!(of_ways[0], of_ways[1], "{method} {path}");
+        }
+    });
 }
 
 #[tokio::test]

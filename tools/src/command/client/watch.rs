@@ -1,6 +1,6 @@
 //! `ringraft watch`: every change of the keys with a prefix, as it happens.
 
-use std::io::{BufWriter, Write};
+use std::io::{self, BufWriter, Write};
 use std::pin::pin;
 use std::time::Duration;
 
@@ -8,13 +8,13 @@ use anyhow::{Context, Result};
 use clap::Args;
 use ringraft_client::tokio::Client;
 use ringraft_client::watch::{Change, ListWatchMessage, WatchFrom, WatchMessage};
+use ringraft_tools::output;
 use serde_json::{Value, json};
 
 use super::list::{LockKeyFilter, for_people};
 use crate::command::shared::bytes::put_bytes;
 use crate::command::shared::client::{self, ClusterArgs};
 use crate::command::shared::outcome::{CommandOutcome, SUCCESS};
-use crate::output::{self, StandardOutput};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -58,34 +58,48 @@ impl WatchKeys {
         !self.filter.shows(&change.key, &self.prefix)
     }
 
-    fn print(&self, message: &WatchMessage, out: &mut Lines) -> Result<()> {
-        if self.target.json {
-            writeln!(out, "{}", object(message))?;
-        } else if let Some(line) = text(message) {
-            writeln!(out, "{line}")?;
-        }
-        Ok(())
+    fn print(&self, message: &WatchMessage, out: &mut Lines<impl Write>) -> io::Result<()> {
+        let line = if self.target.json { Some(object(message).to_string()) } else { text(message) };
+        line.map_or(Ok(()), |line| out.push(line))
     }
 }
 
-/// The lines of a burst of changes share a system call.
-type Lines = BufWriter<StandardOutput>;
+/// Lets the lines of a burst of changes share a system call.
+///
+/// Invariant: a write has only whole lines, and no more of them than a pipe takes atomically. So a signal that ends the
+/// command cuts no line that is shorter than that.
+struct Lines<W: Write>(BufWriter<W>);
 
-/// Awaits the `next` message. If it has not arrived yet, the lines before it are written first.
-async fn flushed_before<T>(next: impl Future<Output = T>, out: &mut Lines) -> Result<T> {
-    let mut next = pin!(next);
-    tokio::select! {
-        biased;
-        message = &mut next => return Ok(message),
-        () = std::future::ready(()) => out.flush()?,
+impl<W: Write> Lines<W> {
+    fn new(writer: W) -> Self {
+        Self(BufWriter::with_capacity(libc::PIPE_BUF, writer))
     }
-    Ok(next.await)
+
+    fn push(&mut self, mut line: String) -> io::Result<()> {
+        line.push('\n');
+        self.0.write_all(line.as_bytes())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+
+    /// Awaits the `next` message. If it has not arrived yet, the lines before it are written first.
+    async fn flushed_before<T>(&mut self, next: impl Future<Output = T>) -> io::Result<T> {
+        let mut next = pin!(next);
+        tokio::select! {
+            biased;
+            message = &mut next => return Ok(message),
+            () = std::future::ready(()) => self.flush()?,
+        }
+        Ok(next.await)
+    }
 }
 
 pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
     let count = arguments.count.unwrap_or(u64::MAX);
     client::with_client(&arguments.target, async |client| {
-        let mut out = BufWriter::new(output::standard());
+        let mut out = Lines::new(output::standard());
         let watched = match arguments.list {
             true => list_and_watch(&client, arguments, count, &mut out).await,
             false => watch(&client, arguments, count, &mut out).await,
@@ -95,11 +109,11 @@ pub(crate) fn run(arguments: &WatchKeys) -> Result<CommandOutcome> {
     })
 }
 
-async fn watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut Lines) -> Result<()> {
+async fn watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut Lines<impl Write>) -> Result<()> {
     let from = arguments.from.map_or(WatchFrom::Now, WatchFrom::Index);
     let mut watch = client.watch(arguments.prefix.clone(), from).await.context("cannot watch")?;
     while left > 0
-        && let Some(message) = flushed_before(watch.next(), out).await?
+        && let Some(message) = out.flushed_before(watch.next()).await?
     {
         let message = message.context("the watch ended")?;
         if matches!(&message, WatchMessage::Change(change) if arguments.hides(change)) {
@@ -111,11 +125,16 @@ async fn watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut 
     Ok(())
 }
 
-async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64, out: &mut Lines) -> Result<()> {
+async fn list_and_watch(
+    client: &Client,
+    arguments: &WatchKeys,
+    mut left: u64,
+    out: &mut Lines<impl Write>,
+) -> Result<()> {
     let mut watch = client.list_and_watch(arguments.prefix.clone(), Duration::MAX).await.context("cannot watch")?;
     let mut is_complete = false;
     while left > 0
-        && let Some(message) = flushed_before(watch.next(), out).await?
+        && let Some(message) = out.flushed_before(watch.next()).await?
     {
         match message.context("the watch ended")? {
             ListWatchMessage::Change(change) if arguments.hides(&change) => {}
@@ -126,11 +145,7 @@ async fn list_and_watch(client: &Client, arguments: &WatchKeys, mut left: u64, o
             mark => {
                 is_complete = mark == ListWatchMessage::Complete;
                 let word = if is_complete { "complete" } else { "reset" };
-                if arguments.target.json {
-                    writeln!(out, "{}", json!({ "type": word }))?;
-                } else {
-                    writeln!(out, "{word}")?;
-                }
+                out.push(if arguments.target.json { json!({ "type": word }).to_string() } else { word.to_owned() })?;
             }
         }
     }
@@ -175,6 +190,37 @@ fn object(message: &WatchMessage) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Keeps each write apart.
+    #[derive(Default)]
+    struct Writes(Vec<Vec<u8>>);
+
+    impl Write for Writes {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0.push(bytes.to_vec());
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn a_burst_is_written_in_few_pieces_of_whole_lines_before_the_next_wait() {
+        let mut out = Lines::new(Writes::default());
+        client::runtime().unwrap().block_on(async {
+            for _ in 0..1_000 {
+                out.flushed_before(std::future::ready(())).await.unwrap();
+                out.push("x".repeat(41)).unwrap();
+            }
+            out.flushed_before(tokio::task::yield_now()).await.unwrap();
+        });
+
+        let writes = &out.0.get_ref().0;
+        assert_eq!((writes.len(), writes.concat().len()), (11, 42_000));
+        assert!(writes.iter().all(|bytes| bytes.len() <= libc::PIPE_BUF && bytes.ends_with(b"\n")));
+    }
 
     #[test]
     fn messages_are_lines() {

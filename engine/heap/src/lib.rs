@@ -82,7 +82,8 @@ pub struct Allocator;
 // SAFETY: each method hands its arguments to the same method of mimalloc, and returns its result. A block that grows may be
 // moved by those methods, as in the default of `realloc`. Samples hold addresses only as numbers.
 unsafe impl GlobalAlloc for Allocator {
-    // Neither this nor `dealloc` is inlined, because the crate of the binary is hardly optimised.
+    // Neither this nor `dealloc` has `#[inline]`. The crate of the binary is hardly optimised, and would make a call for
+    // each atomic load.
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         allocated(unsafe { MiMalloc.alloc(layout) }, layout.size())
     }

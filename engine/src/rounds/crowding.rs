@@ -1,8 +1,8 @@
 //! Notices that other threads keep the shard from its core.
 //!
 //! On such a *crowded* machine a request spends most of its time in queues for a core. Each round adds to those queues,
-//! because it wakes the followers and the gateways. So under a high load, `Rounds::gap_us` waits for full batches, which
-//! answers sooner although each request is held longer.
+//! because it wakes the followers and the gateways. So under a high load, `Rounds::gap_us` spaces the rounds further
+//! apart, which answers sooner although each request is held longer.
 //!
 //! An example is three nodes on two cores, under 256 gRPC clients: each shard runs for 15% of the time, and waits for a core
 //! for 25%.
@@ -36,8 +36,10 @@ impl Crowding {
         self.recent.waited_us = self.recent.waited_us * 3 / 4 + waited_us;
     }
 
-    /// Whether the thread has lately waited for a core at least three quarters as long as it has run. A machine without
-    /// idle time begins at about equal times, and the estimate swings around that.
+    /// Whether the thread has lately waited for a core more than three quarters as long as it has run.
+    ///
+    /// The two times are about equal when the machine runs out of idle time. The threshold is a little lower, so that
+    /// the noise of the samples does not end the verdict.
     pub(super) fn is_crowded(&self) -> bool {
         4 * self.recent.waited_us > 3 * self.recent.ran_us
     }

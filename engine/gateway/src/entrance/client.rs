@@ -12,7 +12,8 @@
 //!
 //! - A request that lacks a token, comes from a foreign web page, or exceeds `requests_max` is left to the general way, which
 //!   gives the refusal. Permissions and the limits of users are checked by the handler, on both ways.
-//! - A request has the same metrics and the same span on both ways.
+//! - A request has the same metrics and the same span on both ways. But the span of a whole gRPC call ends when its
+//!   response is made, just before it is sent.
 
 use std::cell::Cell;
 use std::sync::Arc;

@@ -176,6 +176,13 @@ impl<'a> Planner<'a> {
         // A spare node is worth more to a lost replica than to one that is leaving, and may still work.
         self.replace_lost(&mut draft);
 
+        // A group that is to shrink could otherwise drop a leaving node that works and keep a lost one, which its leader
+        // refuses. It drops the lost one, and keeps the leaving one until that has a successor.
+        let working = (before & self.layout.alive) - self.layout.lost;
+        if working.len() >= size {
+            draft.replicas = draft.replicas - self.layout.lost;
+        }
+
         // With zones, a new node may be in another zone than the one that it replaces, and is a candidate like any other.
         if self.layout.topology.zones.is_empty() {
             self.inherit(&mut draft);

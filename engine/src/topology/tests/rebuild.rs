@@ -66,6 +66,30 @@ fn seven_nodes_lose_four_and_the_last_three_have_every_vote() {
 }
 
 #[test]
+fn a_group_that_is_to_shrink_drops_a_lost_node_before_a_leaving_one_without_a_successor() {
+    for placement in [Placement::Ring, Placement::Even] {
+        for (nodes, factor) in [(5, 4), (4, 3), (7, 6)] {
+            let mut model = Model::new(nodes, 4, 1, nodes as u32);
+            model.placing.placement = Some(placement);
+            model.settle();
+            model.set_factor(factor);
+            model.remove(1);
+            model.lose(&[nodes]);
+            model.settle();
+
+            let working = ids(&Vec::from_iter(1..nodes));
+            let placements = &model.topology.placements;
+            assert!(placements.iter().all(|replicas| *replicas == working), "{placement:?}: {placements:?}");
+
+            // The removal ends as soon as there is a successor.
+            model.add(8);
+            model.settle();
+            assert_eq!(model.state(1), None, "{placement:?}, {nodes} nodes");
+        }
+    }
+}
+
+#[test]
 fn a_failed_zone_moves_nothing_but_a_single_node_is_made_up_for_within_its_zone() {
     for placement in [Placement::Ring, Placement::Even] {
         let start = settled(6, placement, &["a", "a", "b", "b", "c", "c"]);

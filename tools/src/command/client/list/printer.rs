@@ -97,7 +97,21 @@ fn line(stored: &StoredKey, keys_only: bool) -> Vec<u8> {
 
 /// The text, if it can be shown as it is.
 pub(super) fn plain(bytes: &[u8]) -> Option<&str> {
-    std::str::from_utf8(bytes).ok().filter(|text| !text.chars().any(char::is_control))
+    std::str::from_utf8(bytes).ok().filter(|text| !has_control(text))
+}
+
+/// Whether any character is a control character: up to U+001F, or from U+007F to U+009F.
+///
+/// It uses no iterator. This crate is hardly optimised, so one would cost several calls for each byte that is printed.
+fn has_control(text: &str) -> bool {
+    let mut unread = text.as_bytes();
+    loop {
+        match unread {
+            [] => return false,
+            [0x00..=0x1f | 0x7f, ..] | [0xc2, 0x80..=0x9f, ..] => return true,
+            [_, rest @ ..] => unread = rest,
+        }
+    }
 }
 
 #[cfg(test)]
@@ -106,6 +120,13 @@ mod tests {
 
     fn lasting(key: &[u8], value: &[u8]) -> StoredKey {
         StoredKey { item: KeyValue { key: key.to_vec(), value: value.to_vec(), version: 7 }, expires_at_ms: None }
+    }
+
+    #[test]
+    fn the_control_characters_are_those_of_unicode() {
+        for character in char::MIN..=char::MAX {
+            assert_eq!(has_control(&format!("a{character}z")), character.is_control(), "{character:?}");
+        }
     }
 
     #[test]

@@ -68,23 +68,35 @@ fn seven_nodes_lose_four_and_the_last_three_have_every_vote() {
 #[test]
 fn a_group_that_is_to_shrink_drops_a_lost_node_before_a_leaving_one_without_a_successor() {
     for placement in [Placement::Ring, Placement::Even] {
-        for (nodes, factor) in [(5, 4), (4, 3), (7, 6)] {
-            let mut model = Model::new(nodes, 4, 1, nodes as u32);
+        // The nodes, how many of them are lost, and their zones. The new factor is the number of those that work.
+        for (nodes, lost, zones) in [
+            (5, 1, &[][..]),
+            (4, 1, &[]),
+            (7, 1, &[]),
+            (7, 2, &[]),
+            (5, 1, &["a", "b", "c", "d", "e"]),
+            (5, 1, &["a", "a", "b", "b", "c"]),
+        ] {
+            let factor = nodes - lost;
+            let mut model = Model::new(nodes, 8, 4, nodes as u32);
             model.placing.placement = Some(placement);
-            model.settle();
-            model.set_factor(factor);
-            model.remove(1);
-            model.lose(&[nodes]);
+            model.set_zones(zones);
             model.settle();
 
-            let working = ids(&Vec::from_iter(1..nodes));
+            model.set_factor(factor as u32);
+            model.remove(1);
+            model.lose(&Vec::from_iter(factor + 1..=nodes));
+            model.settle();
+
+            let case = format!("{placement:?}, {lost} of {nodes} nodes, {zones:?}");
+            let working = ids(&Vec::from_iter(1..=factor));
             let placements = &model.topology.placements;
-            assert!(placements.iter().all(|replicas| *replicas == working), "{placement:?}: {placements:?}");
+            assert!(placements.iter().all(|replicas| *replicas == working), "{case}: {placements:?}");
 
             // The removal ends as soon as there is a successor.
             model.add(8);
             model.settle();
-            assert_eq!(model.state(1), None, "{placement:?}, {nodes} nodes");
+            assert_eq!(model.state(1), None, "{case}");
         }
     }
 }

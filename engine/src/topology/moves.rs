@@ -314,6 +314,12 @@ impl<'a> Moves<'a> {
             return false;
         }
 
+        // Lost machines only raise the majority, so the group is better off without them, whichever voters it keeps.
+        let dropped = view.topology.set_of(voters) - view.topology.set_of(target);
+        if (dropped - (self.layout.lost - self.layout.alive)).is_empty() {
+            return false;
+        }
+
         // A replica that lags may be in a repair, which waits for the removal of a leaving node.
         let releases = voters.iter().any(|node| view.is_leaving(*node));
         let is_unsound = |node: &NodeId| !view.is_alive(*node) || (report.behind.contains(node) && !releases);

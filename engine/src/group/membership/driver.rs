@@ -186,13 +186,14 @@ impl MembershipDriver {
         peers: &Peers,
         now_us: u64,
     ) -> (MembershipStep, Option<Proof>) {
-        let plan =
-            |counts: &dyn Fn(NodeId) -> bool| match next_step(core.membership(), target, core.config().id, counts) {
-                MembershipStep::CatchUp => {
-                    around_repair(target, core, peers, counts).map_or(MembershipStep::CatchUp, MembershipStep::Propose)
-                }
-                step => step,
-            };
+        let me = core.config().id;
+        let is_silent = |node| peers.table.standing(node).is_none();
+        let plan = |counts: &dyn Fn(NodeId) -> bool| match next_step(core.membership(), target, me, counts, is_silent) {
+            MembershipStep::CatchUp => {
+                around_repair(target, core, peers, counts).map_or(MembershipStep::CatchUp, MembershipStep::Propose)
+            }
+            step => step,
+        };
         if !rules::needs_proof() {
             return (plan(&|node| core.has_caught_up(node, self.catch_up_bytes)), None);
         }
@@ -209,7 +210,6 @@ impl MembershipDriver {
 
         // The plan takes the leader for sound. And the first answers alone might allow only a worse step, such as one
         // without a handover.
-        let me = core.config().id;
         let lacks_own = target.voters().contains(&me) && !proof.is_given_by(me, core);
         let may_improve = proven != hoped && proof.is_young(core, now_us);
         (if lacks_own || may_improve { MembershipStep::CatchUp } else { proven }, Some(proof))

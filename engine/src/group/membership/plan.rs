@@ -156,12 +156,13 @@ impl MembershipStep {
 }
 
 /// Plans the step of the leader `me` from the committed `membership`. `has_caught_up` says whether another member answers
-/// and holds nearly all entries.
+/// and holds nearly all entries. `is_silent` says whether this node has not heard from it for seconds, in any group.
 pub(crate) fn next_step(
     membership: &Membership,
     target: &Target,
     me: NodeId,
     has_caught_up: impl Fn(NodeId) -> bool,
+    is_silent: impl Fn(NodeId) -> bool,
 ) -> MembershipStep {
     if membership.is_joint() {
         return MembershipStep::Joint;
@@ -184,9 +185,11 @@ pub(crate) fn next_step(
         return MembershipStep::CatchUp;
     }
 
-    // Nothing is urgent about a lower replication factor. So it drops no voter while one of those that remain is away:
-    // the next failure would stop the group. The dropped ones may only seem away, for example to a new leader.
-    if target.lowers_factor_of(membership) && !target.voters.iter().copied().all(is_current) {
+    // A lower replication factor drops no voter that may work while one of those that remain is away: the next failure
+    // would stop the group. A voter that is not current may only seem away, for example to a new leader. A silent one
+    // does nothing but raise the majority.
+    let drops_working = voters.iter().any(|node| !target.is_voter(*node) && (is_current(*node) || !is_silent(*node)));
+    if target.lowers_factor_of(membership) && drops_working && !target.voters.iter().copied().all(is_current) {
         return MembershipStep::CatchUp;
     }
 
@@ -232,6 +235,11 @@ mod tests {
         Target::new(ids(voters), ids(learners)).unwrap()
     }
 
+    /// The step of a leader that hears from all nodes.
+    fn next_step(now: &Membership, to: &Target, me: NodeId, has_caught_up: impl Fn(NodeId) -> bool) -> MembershipStep {
+        super::next_step(now, to, me, has_caught_up, |_| false)
+    }
+
     #[test]
     fn targets_are_sorted_and_bounded() {
         let target = Target::new(ids(&[3, 1, 3]), ids(&[9, 1, 2])).unwrap();
@@ -252,6 +260,19 @@ mod tests {
         // The removal of a node does not wait for another one that is down.
         let four = target(&[1, 2, 3, 4], &[]).of_factor(5);
         assert!(matches!(next_step(&five, &four, me, |node| node.0 != 3), MembershipStep::Propose(_)));
+    }
+
+    #[test]
+    fn a_lower_factor_keeps_a_voter_that_is_away_if_it_drops_only_silent_ones() {
+        let seven = members(&[1, 2, 3, 4, 5, 6, 7], &[], &[]);
+        let five = target(&[1, 2, 3, 4, 5], &[]).of_factor(5);
+        let step = |silent: &[u64]| {
+            super::next_step(&seven, &five, NodeId(1), |node| node.0 <= 4, |node| silent.contains(&node.0))
+        };
+
+        let joint = members(&[1, 2, 3, 4, 5], &[1, 2, 3, 4, 5, 6, 7], &[]);
+        assert_eq!(step(&[5, 6, 7]), MembershipStep::Propose(joint));
+        assert_eq!(step(&[5, 6]), MembershipStep::CatchUp, "7 may only seem away");
     }
 
     #[test]

@@ -102,6 +102,31 @@ fn a_group_that_is_to_shrink_drops_a_lost_node_before_a_leaving_one_without_a_su
 }
 
 #[test]
+fn a_group_with_fewer_working_nodes_than_its_lower_factor_drops_the_lost_ones_beyond_that() {
+    for placement in [Placement::Ring, Placement::Even] {
+        for (nodes, factor, working) in [(7, 5, 4), (7, 6, 4), (7, 6, 5), (5, 4, 3)] {
+            let mut model = Model::new(nodes, 4, 1, nodes as u32);
+            model.placing.placement = Some(placement);
+            model.settle();
+            model.set_factor(factor);
+
+            // Any of them may return, and would then be worth more than one that stays away.
+            model.pass(1);
+            model.dead.extend((working + 1..=nodes).map(NodeId));
+            model.pass(REBUILD_AFTER_S - 1);
+            assert_eq!(model.settle(), 0, "{placement:?}, {working} of {nodes} nodes");
+
+            model.pass(1);
+            model.settle();
+            for replicas in &model.topology.placements {
+                assert_eq!(replicas.len(), factor as usize, "{placement:?}, {working} of {nodes} nodes");
+                assert!((1..=working).all(|node| replicas.contains(&NodeId(node))), "{replicas:?}");
+            }
+        }
+    }
+}
+
+#[test]
 fn a_failed_zone_moves_nothing_but_a_single_node_is_made_up_for_within_its_zone() {
     for placement in [Placement::Ring, Placement::Even] {
         let start = settled(6, placement, &["a", "a", "b", "b", "c", "c"]);

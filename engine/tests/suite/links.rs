@@ -137,3 +137,26 @@ fn both_sides_get_a_report_with_an_echo_although_one_link_comes_up_later() {
     assert_eq!(sent[0], [false, true]);
     assert_eq!(sent[1], [true]);
 }
+
+#[test]
+fn entries_for_a_broken_link_are_sent_again_when_it_returns_although_a_late_answer_came_meanwhile() {
+    let mut cluster = crate::cluster::Cluster::new(3);
+    let (group, put) = (crate::cluster::group_of("key"), crate::cluster::put("key", "value"));
+    let leader = cluster.leader(group);
+    let follower = leader % 3 + 1;
+    cluster.tick(10);
+
+    // Each direction has its own connection, so the answer to the first put can arrive after the link has broken.
+    cluster.nodes[follower as usize - 1].paused = true;
+    assert!(cluster.ask(leader, &put).is_some());
+    cluster.nodes[leader as usize - 1].shard.peer_disconnected(NodeId(follower));
+    cluster.resume(follower);
+    cluster.settle();
+    assert!(cluster.ask(leader, &put).is_some());
+    let last_index = cluster.status(leader, group).last_index;
+    assert_eq!(cluster.status(follower, group).last_index, last_index - 1);
+
+    cluster.link_all();
+    cluster.tick(2 * cluster.nodes[0].settings.consensus.heartbeat_ticks);
+    assert_eq!(cluster.status(follower, group).last_index, last_index);
+}

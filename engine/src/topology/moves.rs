@@ -305,7 +305,7 @@ impl<'a> Moves<'a> {
     }
 
     /// Whether a group would shrink to a lower replication factor, but keep a voter that is dead or lags. The group's
-    /// leader refuses that, because the next failure would stop the group.
+    /// leader refuses that, because the next failure would stop the group, unless it drops only voters that are out.
     fn keeps_unsound_voter(&self, group: GroupId, target: &[NodeId]) -> bool {
         let view = self.view;
         let Some(report) = view.report(group) else { return false };
@@ -314,9 +314,11 @@ impl<'a> Moves<'a> {
             return false;
         }
 
-        // Lost machines only raise the majority, so the group is better off without them, whichever voters it keeps.
+        // Lost machines only raise the majority, so the group is better off without them, whichever voters it keeps. Its
+        // leader must agree, and one of an older release does not.
         let dropped = view.topology.set_of(voters) - view.topology.set_of(target);
-        if (dropped - (self.layout.lost - self.layout.alive)).is_empty() {
+        let useless = (self.layout.lost - self.layout.alive) & view.topology.set_of(&report.behind);
+        if (dropped - useless).is_empty() && !self.placing.has_older_member {
             return false;
         }
 

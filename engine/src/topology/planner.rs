@@ -175,13 +175,7 @@ impl<'a> Planner<'a> {
 
         // A spare node is worth more to a lost replica than to one that is leaving, and may still work.
         self.replace_lost(&mut draft);
-
-        // A group that is to shrink could otherwise drop a leaving node that works and keep a lost one, which its leader
-        // refuses. It drops the lost one, and keeps the leaving one until that has a successor.
-        let working = (before & self.layout.alive) - self.layout.lost;
-        if working.len() >= size {
-            draft.replicas = draft.replicas - self.layout.lost;
-        }
+        self.shed_lost(&mut draft);
 
         // With zones, a new node may be in another zone than the one that it replaces, and is a candidate like any other.
         if self.layout.topology.zones.is_empty() {
@@ -218,6 +212,20 @@ impl<'a> Planner<'a> {
             if let Ok(node) = self.stand_in(draft.group, draft.replicas | leaving, lost) {
                 draft.replicas = draft.replicas.without(lost).with(node);
             }
+        }
+    }
+
+    /// Drops the lost replicas that a shrinking group can do without. It could otherwise keep one and drop a leaving node
+    /// that works, which its leader refuses. The leaving node then stays until it has a successor.
+    fn shed_lost(&self, draft: &mut Draft) {
+        let Layout { topology, placements, alive, lost, .. } = self.layout;
+        let working = (placements[draft.group] & *alive) - *lost;
+        let fewest = draft.size.max(topology.replication_factor as usize);
+
+        while (draft.replicas | working).len() > fewest && !(draft.replicas & *lost).is_empty() {
+            let candidates = draft.replicas & *lost;
+            let dead_first = candidates.prefer(candidates - *alive);
+            draft.replicas = draft.replicas.without(self.node_to_drop(dead_first, draft));
         }
     }
 
@@ -297,7 +305,9 @@ impl<'a> Planner<'a> {
             draft.shortage = None;
         }
 
-        let missing = before.len().saturating_sub(draft.replicas.len());
+        // After the factor was lowered, any further one would only raise the majority.
+        let most = before.len().min(self.layout.topology.voters_max(GroupId(draft.group as u32)));
+        let missing = most.saturating_sub(draft.replicas.len());
         draft.replicas = draft.replicas | working.iter().chain(dead.iter()).take(missing).collect();
         draft.is_held = true;
     }

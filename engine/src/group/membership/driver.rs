@@ -187,8 +187,8 @@ impl MembershipDriver {
         now_us: u64,
     ) -> (MembershipStep, Option<Proof>) {
         let me = core.config().id;
-        let is_silent = |node| peers.table.standing(node).is_none();
-        let plan = |counts: &dyn Fn(NodeId) -> bool| match next_step(core.membership(), target, me, counts, is_silent) {
+        let is_out = |node| peers.table.verdict_in(group, node).counts == Counts::No;
+        let plan = |counts: &dyn Fn(NodeId) -> bool| match next_step(core.membership(), target, me, counts, is_out) {
             MembershipStep::CatchUp => {
                 around_repair(target, core, peers, counts).map_or(MembershipStep::CatchUp, MembershipStep::Propose)
             }

@@ -156,13 +156,13 @@ impl MembershipStep {
 }
 
 /// Plans the step of the leader `me` from the committed `membership`. `has_caught_up` says whether another member answers
-/// and holds nearly all entries. `is_silent` says whether this node has not heard from it for seconds, in any group.
+/// and holds nearly all entries. `is_out` says whether its verdict is that it counts for no majority.
 pub(crate) fn next_step(
     membership: &Membership,
     target: &Target,
     me: NodeId,
     has_caught_up: impl Fn(NodeId) -> bool,
-    is_silent: impl Fn(NodeId) -> bool,
+    is_out: impl Fn(NodeId) -> bool,
 ) -> MembershipStep {
     if membership.is_joint() {
         return MembershipStep::Joint;
@@ -186,9 +186,9 @@ pub(crate) fn next_step(
     }
 
     // A lower replication factor drops no voter that may work while one of those that remain is away: the next failure
-    // would stop the group. A voter that is not current may only seem away, for example to a new leader. A silent one
+    // would stop the group. A voter that is not current may only seem away, for example to a new leader. One that is out
     // does nothing but raise the majority.
-    let drops_working = voters.iter().any(|node| !target.is_voter(*node) && (is_current(*node) || !is_silent(*node)));
+    let drops_working = voters.iter().any(|node| !target.is_voter(*node) && !is_out(*node));
     if target.lowers_factor_of(membership) && drops_working && !target.voters.iter().copied().all(is_current) {
         return MembershipStep::CatchUp;
     }
@@ -235,7 +235,7 @@ mod tests {
         Target::new(ids(voters), ids(learners)).unwrap()
     }
 
-    /// The step of a leader that hears from all nodes.
+    /// The step of a leader for which no node is out.
     fn next_step(now: &Membership, to: &Target, me: NodeId, has_caught_up: impl Fn(NodeId) -> bool) -> MembershipStep {
         super::next_step(now, to, me, has_caught_up, |_| false)
     }
@@ -263,12 +263,11 @@ mod tests {
     }
 
     #[test]
-    fn a_lower_factor_keeps_a_voter_that_is_away_if_it_drops_only_silent_ones() {
+    fn a_lower_factor_keeps_a_voter_that_is_away_if_it_drops_only_ones_that_are_out() {
         let seven = members(&[1, 2, 3, 4, 5, 6, 7], &[], &[]);
         let five = target(&[1, 2, 3, 4, 5], &[]).of_factor(5);
-        let step = |silent: &[u64]| {
-            super::next_step(&seven, &five, NodeId(1), |node| node.0 <= 4, |node| silent.contains(&node.0))
-        };
+        let step =
+            |out: &[u64]| super::next_step(&seven, &five, NodeId(1), |node| node.0 <= 4, |node| out.contains(&node.0));
 
         let joint = members(&[1, 2, 3, 4, 5], &[1, 2, 3, 4, 5, 6, 7], &[]);
         assert_eq!(step(&[5, 6, 7]), MembershipStep::Propose(joint));

@@ -127,6 +127,37 @@ fn a_group_with_fewer_working_nodes_than_its_lower_factor_drops_the_lost_ones_be
 }
 
 #[test]
+fn a_group_that_is_to_shrink_keeps_a_leaving_node_that_works_before_any_dead_one() {
+    let shrunk = |nodes: u64, factor, leaving: &[u64], dead: &[u64], lost: &[u64]| {
+        let mut model = Model::new(nodes, 2, 1, nodes as u32);
+        model.settle();
+        model.set_factor(factor);
+        leaving.iter().for_each(|node| model.remove(*node));
+        model.lose(lost);
+        model.dead.extend(ids(dead));
+        model.settle();
+        model.topology.placements[1].clone()
+    };
+
+    let five = shrunk(7, 5, &[1], &[], &[5, 6, 7]);
+    assert_eq!((five.len(), &five[..4]), (5, &ids(&[1, 2, 3, 4])[..]));
+    assert_eq!(shrunk(5, 3, &[1, 2], &[2], &[5]), ids(&[1, 3, 4]));
+}
+
+#[test]
+fn a_group_keeps_its_lost_node_while_fewer_nodes_stay_than_the_factor() {
+    let mut model = Model::new(4, 2, 1, 3);
+    model.place(&[&[1, 3, 4]]);
+    model.remove(1);
+    model.remove(2);
+    model.lose(&[4]);
+    model.dead.push(NodeId(2));
+
+    let next = model.next().unwrap_or_else(|| model.topology.clone());
+    assert!(next.placements[1].contains(&NodeId(4)), "{next:?}");
+}
+
+#[test]
 fn a_failed_zone_moves_nothing_but_a_single_node_is_made_up_for_within_its_zone() {
     for placement in [Placement::Ring, Placement::Even] {
         let start = settled(6, placement, &["a", "a", "b", "b", "c", "c"]);

@@ -1,6 +1,5 @@
 //! Whole nodes find out that another one is lost, and agree on it whichever of them leads group 0.
 
-use ringraft_engine::ports::io::Now;
 use ringraft_engine::topology::Topology;
 use ringraft_net::wire::{AdminCommand, AdminReply, AdminRequest};
 use ringraft_raft::{GroupId, NodeId};
@@ -54,29 +53,31 @@ fn the_time_of_an_absence_outlasts_changes_of_the_leader_and_the_node_returns_to
 
 #[test]
 fn groups_reach_a_lower_factor_although_they_must_keep_one_of_two_lost_nodes() {
-    let mut cluster = rebuilding();
-    cluster.change(&AdminCommand::ReplicationFactor(5).request());
-    cluster.tick(2 * MOVES_TICKS);
-    assert_eq!(groups_on(&cluster, 4) + groups_on(&cluster, 5), 2 * GROUPS as usize);
+    for disks_hang in [false, true] {
+        let mut cluster = rebuilding();
+        cluster.change(&AdminCommand::ReplicationFactor(5).request());
+        cluster.tick(2 * MOVES_TICKS);
+        assert_eq!(groups_on(&cluster, 4) + groups_on(&cluster, 5), 2 * GROUPS as usize);
 
-    cluster.crash(4);
-    cluster.crash(5);
-    cluster.tick(100);
-    cluster.change(&AdminCommand::ReplicationFactor(4).request());
+        if disks_hang {
+            cluster.machines().skip(3 * usize::from(SHARDS)).for_each(|machine| machine.flushing = false);
+            cluster.write(2);
+        } else {
+            cluster.crash(4);
+            cluster.crash(5);
+        }
+        cluster.tick(100);
+        cluster.change(&AdminCommand::ReplicationFactor(4).request());
+        cluster.tick(REBUILD_TICKS + 2 * MOVES_TICKS);
 
-    // A leader measures a node's silence by its clock, which ticks do not move here.
-    for machine in cluster.machines() {
-        machine.shard.observe_time(Now { clock_us: 5_000_000, unix_ms: 0 });
+        for group in 0..GROUPS {
+            let leader = cluster.leader(group);
+            let shard = cluster.node(leader).shard(group as usize % usize::from(SHARDS));
+            let members = shard.membership(group).unwrap().members;
+            assert_eq!(members.voters().len(), 4, "{disks_hang}: group {group} in {:?}", cluster.newest());
+        }
+        cluster.write(3);
     }
-    cluster.tick(REBUILD_TICKS + 2 * MOVES_TICKS);
-
-    for group in 0..GROUPS {
-        let leader = cluster.leader(group);
-        let shard = cluster.node(leader).shard(group as usize % usize::from(SHARDS));
-        let members = shard.membership(group).unwrap().members;
-        assert_eq!(members.voters().len(), 4, "group {group} with {members:?} in {:?}", cluster.newest());
-    }
-    cluster.write(2);
 }
 
 #[test]

@@ -245,6 +245,11 @@ impl RaftCore {
 
         // A repeated request restarts no timer, or a candidate that cannot hear would keep this node from campaigning.
         if granted && self.hard_state.voted_for != Some(candidate) {
+            // This node may have learned the term from a response, while the leader of an earlier one still has its promise.
+            if self.has_live_leader() && self.leader().is_none() && !forced {
+                return;
+            }
+
             self.hard_state.voted_for = Some(candidate);
             if !matches!(self.role, RoleState::Follower(_)) {
                 self.role = RoleState::Follower(Follower::default());

@@ -240,6 +240,44 @@ fn the_promise_outlives_a_higher_term_and_the_own_candidacy() {
 }
 
 #[test]
+fn the_promise_holds_in_a_term_that_the_voter_has_already_adopted() {
+    let answer = |solo: &mut Solo, forced| {
+        solo.step(3, Message::RequestVote { term: 6, last: id(5, 9), forced });
+        let ready = solo.ready();
+        solo.flush();
+        vote(&ready.messages).or(vote(&ready.after_flush))
+    };
+    let after = |response| {
+        let mut solo = Solo::follower(3, 5, &[1]);
+        solo.step(3, response);
+        solo.ready();
+        solo.flush();
+        solo
+    };
+    let restarted = || {
+        let mut solo = Solo::new(3, 6, &[1]);
+        solo.core.restarted();
+        solo
+    };
+
+    let voters: [&dyn Fn() -> Solo; 3] = [
+        &|| after(Message::PreVoteResponse { term: 6, granted: false }),
+        &|| after(Message::RequestVoteResponse { term: 6, granted: false }),
+        &restarted,
+    ];
+    for voter in voters {
+        let mut solo = voter();
+        assert_eq!(solo.core.term(), 6);
+        solo.tick(9);
+        assert_eq!(answer(&mut solo, false), None);
+        solo.tick(1);
+        assert_eq!(answer(&mut solo, false), Some((6, true)));
+
+        assert_eq!(answer(&mut voter(), true), Some((6, true)), "the leader has asked for this election");
+    }
+}
+
+#[test]
 fn a_restarted_voter_has_perhaps_followed_a_leader_and_a_new_one_has_not() {
     let pre_vote = Message::PreVote { term: 6, last: id(5, 9) };
     let granted = |solo: &mut Solo| {

@@ -116,7 +116,13 @@ fn a_group_with_fewer_working_nodes_than_its_lower_factor_drops_the_lost_ones_be
             model.pass(REBUILD_AFTER_S - 1);
             assert_eq!(model.settle(), 0, "{placement:?}, {working} of {nodes} nodes");
 
+            // A leader of the older release would refuse the move, which would then hold up others.
             model.pass(1);
+            let mut upgrading = model.clone();
+            upgrading.placing.has_older_member = true;
+            upgrading.settle();
+            assert!(upgrading.topology.placements[1..].iter().all(|replicas| replicas.len() == nodes as usize));
+
             model.settle();
             for replicas in &model.topology.placements {
                 assert_eq!(replicas.len(), factor as usize, "{placement:?}, {working} of {nodes} nodes");

@@ -75,6 +75,12 @@ impl DataSize {
         (self.sizes.last().map_or(0, |(_, bytes)| *bytes), self.machines.iter().map(StateMachine::snapshot_bytes).sum())
     }
 
+    /// The last entry of a group when it was last weighed, and the size of its snapshot.
+    pub(crate) fn newest_of(&self, group: u32) -> (u64, u64) {
+        let machine = &self.machines[group as usize];
+        (machine.last_applied(), machine.snapshot_bytes())
+    }
+
     /// The most memory that the data has needed. A start may pass through that again.
     pub(crate) fn largest_bytes(&self) -> u64 {
         self.sizes.iter().map(|(_, bytes)| *bytes).max().unwrap_or(0)

@@ -190,7 +190,21 @@ impl World {
         let is_tiny = !shortage::fits(&self.plan, shards, self.checkers.memory.empty_snapshot_bytes, volume_bytes);
         let spare_bytes = 2 * self.checkers.memory.newest().1 + SPARE_FILES * self.plan.wal.segment_bytes;
         let is_filled = medium.bytes() + spare_bytes >= volume_bytes / u64::from(shards);
-        (is_tiny || (is_filled && is_pinned())) && shard.room_status().disk_room_bytes == Some(0)
+        let is_outgrown = self.is_outgrown(shard, group, volume_bytes);
+        (is_tiny || is_outgrown || (is_filled && is_pinned())) && shard.room_status().disk_room_bytes == Some(0)
+    }
+
+    /// Whether a group has committed without a replica, and its shard cannot hold the present data even with its whole
+    /// volume. No leader can prevent that, because it must go on while a minority is away. A replica that every commit has
+    /// needed lacks no entry, so it never has this excuse.
+    fn is_outgrown(&self, shard: &Shard, group: u32, volume_bytes: u64) -> bool {
+        let newest_of = |group| self.checkers.memory.newest_of(group);
+        let is_behind = shard.group_views().any(|view| view.group == group && view.last.index < newest_of(group).0);
+
+        let snapshots = || shard.group_views().map(|view| newest_of(view.group).1);
+        let log_bytes = u64::from(self.plan.wal.segments_ready + 1) * self.plan.wal.segment_bytes;
+        let needed_bytes = log_bytes + snapshots().sum::<u64>() + snapshots().max().unwrap_or(0);
+        is_behind && needed_bytes > volume_bytes
     }
 
     /// The sides without a healthy majority. Each may fill a log, and so take the majority of the next.

@@ -25,6 +25,13 @@ fn one_seed_passes_and_repeats_itself() {
     assert_eq!((first.violation, first.trace_hash), (None, second.trace_hash));
 }
 
+/// A node is paused while its groups outgrow its volume, and another one stalls afterwards.
+#[test]
+#[ignore = "a long campaign: bash .ci/run campaigns"]
+fn campaign_in_which_a_volume_is_outgrown_demands_no_service_of_it() {
+    assert_clean(123_007_980);
+}
+
 #[test]
 #[ignore = "a long campaign: bash .ci/run campaigns"]
 fn campaign_of_repeats_gives_the_same_runs() {

@@ -375,10 +375,26 @@ pub fn set_correlation(frame: &mut [u8], correlation: u32) {
     frame[HEADER_CHECKSUM_OFFSET..HEADER_BYTES].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Recomputes the head checksum of a frame without a tail, after its head was changed. The caller must then call
+/// The offset at which the head of an encoded frame ends.
+#[inline]
+pub(crate) fn head_end(frame: &[u8]) -> usize {
+    let header = frame.first_chunk().expect("an encoded frame has a header");
+    HEADER_BYTES + read_u32(header, 4) as usize
+}
+
+/// Gives a tail to the one frame in `frame`, which has none yet. The caller must then call [`set_correlation`], which
+/// updates the header checksum.
+#[inline]
+pub fn add_tail(frame: &mut Vec<u8>, append: impl FnOnce(&mut Vec<u8>)) {
+    append(frame);
+    let tail_length = (frame.len() - head_end(frame)) as u32;
+    frame[8..12].copy_from_slice(&tail_length.to_le_bytes());
+}
+
+/// Recomputes the head checksum of a frame, after its head was changed. The caller must then call
 /// [`set_correlation`], which updates the header checksum.
 #[inline]
 pub(crate) fn set_head_checksum(frame: &mut [u8]) {
-    let checksum = checksum(&frame[HEADER_BYTES..]);
+    let checksum = checksum(&frame[HEADER_BYTES..head_end(frame)]);
     frame[HEAD_CHECKSUM_OFFSET..HEADER_CHECKSUM_OFFSET].copy_from_slice(&checksum.to_le_bytes());
 }

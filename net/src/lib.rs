@@ -39,4 +39,5 @@ pub mod socket;
 pub mod status_report;
 pub mod text;
 pub mod tls;
+pub mod traffic;
 pub mod wire;

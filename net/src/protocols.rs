@@ -107,6 +107,22 @@ pub enum RequestProtocol {
     Grpc,
 }
 
+impl RequestProtocol {
+    /// All protocols, in the order of their discriminants.
+    pub const ALL: [Self; 4] = [Self::Native, Self::Redis, Self::Http, Self::Grpc];
+
+    /// The name in metrics and reports.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Native => "native",
+            Self::Redis => "redis",
+            Self::Http => "http",
+            Self::Grpc => "grpc",
+        }
+    }
+}
+
 /// The label `outcome` of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestEnd {

@@ -9,6 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::condition::Condition;
+use crate::traffic::TrafficReport;
 use crate::wire::{Conflict, ConflictCause};
 
 /// The state of one shard.
@@ -144,6 +145,9 @@ pub struct ShardReport {
     /// `()`.
     #[serde(skip_serializing)]
     pub error: (),
+    /// What its clients do, if the question has asked for that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<TrafficReport>,
 }
 
 impl ShardReport {
@@ -254,6 +258,15 @@ pub enum Obstacle {
     NoRoom,
 }
 
+/// Numbers of requests for one group.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupRequestCounts {
+    /// Those that only read.
+    pub reads: u64,
+    /// All others.
+    pub writes: u64,
+}
+
 /// The state of one replica.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -318,6 +331,8 @@ pub struct ReplicaReport {
     pub behind: Vec<u64>,
     /// The latest change of the leader in which this replica has given the group up, or has taken it over.
     pub leader_move: Option<LeaderMove>,
+    /// The requests of clients that the shard has accepted for this group since its start.
+    pub requests: Option<GroupRequestCounts>,
 }
 
 impl ReplicaReport {

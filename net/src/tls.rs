@@ -189,6 +189,13 @@ impl Tls {
         })
     }
 
+    /// What a client of another protocol needs: the configuration, the name of all nodes, and the token if it has one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn client_parts(&self) -> Option<(Arc<rustls::ClientConfig>, ServerName<'static>, Option<Token>)> {
+        self.own().map(|own| (own.client, name_of(own.cluster, None), own.token))
+    }
+
     /// Like [`proven`], but treats a user of a predecessor of this cluster as a user of this cluster.
     #[doc(hidden)]
     #[must_use]

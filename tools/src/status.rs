@@ -15,8 +15,12 @@ use crate::admin;
 /// # Errors
 /// When it does not answer in time or answers something else.
 pub fn shard(address: &str) -> Result<ShardReport> {
+    ask(address, false)
+}
+
+fn ask(address: &str, with_traffic: bool) -> Result<ShardReport> {
     let (mut connection, _) = admin::connect(address)?;
-    let text = connection.status()?;
+    let text = if with_traffic { connection.status_with_traffic()? } else { connection.status()? };
     if let Ok(refusal) = serde_json::from_str::<StatusRefusal>(&text) {
         bail!(refusal);
     }
@@ -34,8 +38,12 @@ fn parse(text: &str) -> Result<ShardReport> {
 /// Asks all shards at once, each in a thread of its own. The answers have the order of the addresses.
 #[must_use]
 pub fn shards(addresses: &[String]) -> Vec<Result<ShardReport>> {
+    ask_all(addresses, false)
+}
+
+fn ask_all(addresses: &[String], with_traffic: bool) -> Vec<Result<ShardReport>> {
     thread::scope(|scope| {
-        let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(move || shard(address))).collect();
+        let asked: Vec<_> = addresses.iter().map(|address| scope.spawn(move || ask(address, with_traffic))).collect();
         asked.into_iter().map(|thread| thread.join().unwrap_or_else(|_| Err(anyhow!("panicked")))).collect()
     })
 }
@@ -43,8 +51,18 @@ pub fn shards(addresses: &[String]) -> Vec<Result<ShardReport>> {
 /// Asks all shards. The answers are sorted by node and shard.
 #[must_use]
 pub fn cluster(addresses: &[String]) -> ClusterReport {
+    report_of(addresses, shards(addresses))
+}
+
+/// Like [`cluster`], with the traffic of each shard.
+#[must_use]
+pub fn cluster_with_traffic(addresses: &[String]) -> ClusterReport {
+    report_of(addresses, ask_all(addresses, true))
+}
+
+fn report_of(addresses: &[String], answers: Vec<Result<ShardReport>>) -> ClusterReport {
     let mut report = ClusterReport::default();
-    for (address, answer) in addresses.iter().zip(shards(addresses)) {
+    for (address, answer) in addresses.iter().zip(answers) {
         match answer {
             Ok(shard) => report.shards.push(shard),
             Err(error) => {

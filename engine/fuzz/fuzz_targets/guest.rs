@@ -169,7 +169,7 @@ impl World {
     fn meet(&mut self, proof: Proof) -> usize {
         self.next += 1;
         let address = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1 + (self.next % 3) as u8));
-        let mut guest = self.server.accepted(self.next, address, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 9)));
+        let mut guest = self.server.accepted(self.next, (address, 0).into(), IpAddr::V4(Ipv4Addr::new(10, 0, 0, 9)));
         guest.prove(proof);
         self.talks.insert(self.next, Talk { guest, received: ReceiveBuffer::new(), is_known: false });
         self.next

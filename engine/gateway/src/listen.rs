@@ -173,8 +173,8 @@ struct Acceptor {
 impl Acceptor {
     async fn accept(&self, listener: &mut Listener) {
         loop {
-            let (stream, from) = match listener.accept().await {
-                Ok((stream, from)) => (stream, from.ip().to_canonical()),
+            let (stream, from, port) = match listener.accept().await {
+                Ok((stream, from)) => (stream, from.ip().to_canonical(), from.port()),
                 Err(error) => {
                     warn!(%error, "cannot accept a connection");
                     sleep(ACCEPT_PAUSE).await;
@@ -202,7 +202,7 @@ impl Acceptor {
             let (stopped, open) = (self.stopped.clone(), self.open.clone());
             self.threads.spawn_connection(|thread| {
                 let admission = Admission { routes: Arc::clone(&self.routes[thread]), stopped, slot, open };
-                self.serve(stream, from, admission)
+                self.serve(stream, from, port, admission)
             });
         }
     }
@@ -212,6 +212,7 @@ impl Acceptor {
         &self,
         stream: std::net::TcpStream,
         from: IpAddr,
+        port: u16,
         mut admission: Admission,
     ) -> impl Future<Output = ()> + use<> {
         let (settings, node, tls) = (Arc::clone(&self.settings), Arc::clone(&self.node), self.tls.clone());
@@ -227,16 +228,19 @@ impl Acceptor {
             let served = match begin {
                 Ok(Ok(Begun::Plain(stream, is_http2))) => {
                     let _plain = tls.count_plain();
-                    let names = ClientNames { from: Some(from), ..ClientNames::default() };
+                    let names = ClientNames { from: Some(from), port, ..ClientNames::default() };
                     let client = if for_watchers { ClientIdentity::Watching } else { ClientIdentity::Named(names) };
                     connection(stream, client, is_http2, admission, &settings).await
                 }
                 Ok(Ok(Begun::Secured(stream, is_http2))) => {
                     let client = match tls.proven(stream.get_ref().1) {
-                        Some(proven) => {
-                            ClientIdentity::Named(ClientNames { proven, from: Some(from), unverified: None })
-                        }
-                        None => ClientIdentity::Unnamed(UnverifiedClient::new(from)),
+                        Some(proven) => ClientIdentity::Named(ClientNames {
+                            proven,
+                            from: Some(from),
+                            port,
+                            ..ClientNames::default()
+                        }),
+                        None => ClientIdentity::Unnamed(UnverifiedClient::new(from, port)),
                     };
                     connection(*stream, client, is_http2, admission, &settings).await
                 }

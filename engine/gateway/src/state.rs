@@ -13,8 +13,10 @@ use ringraft_access::{AuditEvent, Caller, ClusterRight, Denied, Refusal, Refusal
 use ringraft_client::tokio::{Answer, Client, ListWatch, PendingAnswer, WatchStream};
 use ringraft_client::watch::WatchFrom;
 use ringraft_client::{ClientError, ClusterInfo, RangePage, RangeQuery, prefix_end};
+use ringraft_net::protocols::RequestProtocol;
 use ringraft_net::slots;
 use ringraft_net::tls::{Proven, TokenError, name_of_token, token_of_name};
+use ringraft_net::traffic::{Origin, short_name};
 use ringraft_net::wire::{AdminRequest, Consistency, Operation, OperationRef, OperationResult, RequestRef};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -69,6 +71,9 @@ pub(crate) struct ClientNames {
     /// Set if the client must present a token with each request.
     pub(crate) unverified: Option<Arc<UnverifiedClient>>,
     pub(crate) from: Option<IpAddr>,
+    pub(crate) port: u16,
+    /// Whether the request is a gRPC call. One connection may carry both protocols.
+    pub(crate) is_grpc: bool,
 }
 
 impl ClientNames {
@@ -245,6 +250,28 @@ impl GatewayState {
         Self { sampled, ..self }
     }
 
+    /// This state, for a gRPC call.
+    pub(crate) fn for_grpc(mut self) -> Self {
+        if let Who::Client(names) = &mut self.who {
+            names.is_grpc = true;
+        }
+        self
+    }
+
+    /// A handle that tells the shards whose requests it sends, so that `ringraft top` can name the caller.
+    fn client_for(&self, caller: &Caller) -> Client {
+        let origin = match &self.who {
+            Who::Client(ClientNames { from: Some(address), port, is_grpc, .. }) => Some(Origin {
+                protocol: if *is_grpc { RequestProtocol::Grpc } else { RequestProtocol::Http },
+                address: *address,
+                port: *port,
+                user: short_name(caller.name().unwrap_or_default().as_bytes()),
+            }),
+            _ => None,
+        };
+        self.inner.client.on_behalf_of(origin)
+    }
+
     /// Looks up the steps of sampled writes, with the permissions of the node.
     pub(crate) fn timelines(&self) -> Timelines {
         Timelines::new(self.inner.operator.clone(), Arc::clone(&self.inner.shared.views))
@@ -284,7 +311,7 @@ impl GatewayState {
     /// Like `unknown`, for a caller at this address.
     pub(crate) fn unknown_from(&self, from: IpAddr, error: TokenError) -> Failure {
         let proven = Proven::named([name_of_token("")]);
-        let who = Who::Client(ClientNames { proven, from: Some(from), unverified: None });
+        let who = Who::Client(ClientNames { proven, from: Some(from), ..ClientNames::default() });
         self.for_caller(who).unknown(error)
     }
 
@@ -408,7 +435,7 @@ impl GatewayState {
             is_limited: caller.limits().is_some(),
             _open: pacing::begin_request(writes),
             sent: self.sampled.as_deref().filter(|_| writes).map(|sampled| Box::new(sampled.begin())),
-            answer: self.inner.client.submit(operations, consistency, max_staleness_ms, timeout),
+            answer: self.client_for(caller).submit(operations, consistency, max_staleness_ms, timeout),
         })
     }
 
@@ -423,7 +450,7 @@ impl GatewayState {
         let caller = self.check_operations(&[Operation::Range { group: 0, start, end, limit, keys_only }])?;
         self.take(&caller, 1, 0)?;
         pacing::begin_request(false);
-        let page = self.inner.client.range_with(query, consistency, max_staleness_ms).await;
+        let page = self.client_for(&caller).range_with(query, consistency, max_staleness_ms).await;
         let page = self.inner.client.explained(page).await?;
         self.add(page.items.iter().map(|item| item.key.len() + item.value.len()).sum());
         Ok(page)

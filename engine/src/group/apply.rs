@@ -366,6 +366,7 @@ impl AppliedState {
         // An outcome borrows from the state, so each reply is written before the next request runs. The requesters are
         // in the order of their requests.
         let mut requesters = self.requesters.iter();
+        time_next(requesters.as_slice(), replies);
         let applied = self.machine.apply_entry(id.index, id.term, record::requests(bytes), |position, outcome| {
             if !was_replaced && let Some(&(requester, arrived_us)) = requesters.next() {
                 let took_us = replies.now.clock_us.saturating_sub(arrived_us);
@@ -375,6 +376,7 @@ impl AppliedState {
                 // compacted, and its term is then given as 0.
                 let term = if position.index == id.index { Some(id.term) } else { core.term_at(position.index) };
                 replies.written(requester, position, term.unwrap_or(0), outcome);
+                time_next(requesters.as_slice(), replies);
             }
         });
         if let Err(error) = applied {
@@ -415,5 +417,13 @@ impl AppliedState {
         for &(requester, _) in &self.requesters {
             replies.reject(requester, self.position(), Rejection::Replaced, outcome);
         }
+    }
+}
+
+/// Starts to time the request that is applied next, if it is one that `metrics/traffic` follows.
+#[inline]
+fn time_next(requesters: &[(Requester, u64)], replies: &mut Replies<'_>) {
+    if let Some((requester, _)) = requesters.first() {
+        replies.clients.traffic.begin_run(requester.id());
     }
 }

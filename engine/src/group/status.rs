@@ -78,6 +78,7 @@ impl Inspector<'_> {
             condition: self.condition,
             behind: if leader { numbers(&self.members.lagging(self.id, self.core, self.peers)) } else { Vec::new() },
             leader_move: self.leader_move.map(Move::report),
+            requests: None, // the shard counts them
         }
     }
 

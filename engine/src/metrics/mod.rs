@@ -1,6 +1,6 @@
 //! The metrics of a node: recorded by its shards, published once a second, shown as Prometheus text.
 //!
-//! `record.rs`, `group_requests.rs`, `slow_flushes.rs` and `timeline.rs` are on the data path.
+//! `record.rs`, `group_requests.rs`, `slow_flushes.rs`, `timeline.rs` and `traffic/` are on the data path.
 //!
 //! ```text
 //!   shard: Recorder, Tally of each group   plain numbers, no atomics, no locks
@@ -23,6 +23,7 @@ pub(crate) mod requests;
 pub mod sample;
 pub(crate) mod slow_flushes;
 pub(crate) mod timeline;
+pub(crate) mod traffic;
 
 pub use self::exposition::{CONTENT_TYPE, render};
 pub use self::list::{METRICS, Metric, MetricKind};

@@ -5,8 +5,7 @@ use ringraft_net::wire::OutcomeRef;
 
 use super::histogram::Histogram;
 
-/// The labels, in the order of [`RequestProtocol`], [`RequestEnd`] and [`RequestTime`].
-const PROTOCOLS: [&str; 4] = ["native", "redis", "http", "grpc"];
+/// The labels, in the order of [`RequestEnd`] and [`RequestTime`].
 const OUTCOMES: [&str; 4] = ["done", "redirected", "refused", "failed"];
 const KINDS: [&str; 2] = ["read", "write"];
 
@@ -15,8 +14,8 @@ type Labels = [(&'static str, &'static str); 2];
 /// The requests that a shard or a gateway has answered.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RequestStats {
-    counts: [[u64; OUTCOMES.len()]; PROTOCOLS.len()],
-    latencies: Box<[[Histogram; KINDS.len()]; PROTOCOLS.len()]>,
+    counts: [[u64; OUTCOMES.len()]; RequestProtocol::ALL.len()],
+    latencies: Box<[[Histogram; KINDS.len()]; RequestProtocol::ALL.len()]>,
 }
 
 impl RequestStats {
@@ -60,7 +59,7 @@ impl RequestStats {
 }
 
 fn labels(name: &'static str, values: &'static [&'static str]) -> impl Iterator<Item = Labels> {
-    PROTOCOLS
+    RequestProtocol::ALL
         .into_iter()
-        .flat_map(move |protocol| values.iter().map(move |value| [("protocol", protocol), (name, *value)]))
+        .flat_map(move |protocol| values.iter().map(move |value| [("protocol", protocol.name()), (name, *value)]))
 }

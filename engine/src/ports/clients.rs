@@ -44,6 +44,7 @@ mod permissions;
 mod reply_queue;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -57,6 +58,8 @@ use ringraft_net::wire::{AdminReply, OutcomeRef, ReplyRef};
 use ringraft_raft::GroupId;
 
 use self::audit::Audit;
+use self::traffic::ConnectionActivity;
+use crate::metrics::traffic::Traffic;
 
 pub(crate) use self::reply_queue::{
     Awaits, Merge, OpenRequest, Path, ReplyQueue, ReplySize, Resume, SHARE_MAX, SHARES, ScanCursor, Then,
@@ -195,6 +198,7 @@ struct ClientState {
     redis: Option<Box<ReplyQueue>>,
     /// Whether the connection speaks the Redis protocol. Unlike `redis`, this flag outlasts the connection.
     is_redis: bool,
+    activity: ConnectionActivity,
 
     // What waits to be sent.
     /// The replies that the host has not taken yet.
@@ -257,6 +261,8 @@ pub struct Clients {
     /// The empty permissions of an id that matches no slot, such as a closed connection whose slot was reused.
     nobody: Caller,
     audit: Audit,
+    /// Samples of the requests.
+    pub(crate) traffic: Traffic,
 
     // Watches.
     /// The number of watches on all connections.
@@ -288,6 +294,7 @@ impl Clients {
             usages: Usages::default(),
             nobody: Caller::nobody(),
             audit: Audit::default(),
+            traffic: Traffic::default(),
             watches: 0,
             watches_max,
         }
@@ -350,6 +357,7 @@ impl Clients {
         client.from = None;
         client.redis = None;
         client.is_redis = false;
+        client.activity = ConnectionActivity::default();
         client.is_overflowed = false;
         Some(ConnectionId { slot, generation: client.generation })
     }

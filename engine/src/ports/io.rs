@@ -248,6 +248,7 @@ impl Replies<'_> {
     #[inline]
     pub(crate) fn count(&mut self, requester: Requester, outcome: &OutcomeRef<'_>, time: Option<RequestTime>) {
         self.metrics.requests.of_client(self.clients.protocol(requester.connection), outcome, time);
+        self.clients.traffic.answered(requester.id(), time, self.now.clock_us);
     }
 
     /// Replies to a write that was applied. `term` is the term of the entry at `position`.

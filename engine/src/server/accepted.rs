@@ -43,7 +43,7 @@
 //!   directory, is durable on this node.
 //! - A client that does not read its replies gets no more requests processed.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -84,6 +84,7 @@ const DISPLACED_MAX: usize = HANDSHAKES_MAX / 2;
 pub struct AcceptedConnection<L> {
     link: L,
     from: IpAddr,
+    port: u16,
     /// The connection comes from this machine.
     is_here: bool,
     role: RemoteRole,
@@ -228,17 +229,18 @@ impl<L: Clone> ShardServer<L> {
         has_closed
     }
 
-    /// Registers a new connection from `from` to the local address `to`. It counts against the limits until
+    /// Registers a new connection from `remote` to the local address `to`. It counts against the limits until
     /// [`ShardServer::left`], also if it is refused.
-    pub fn accepted(&mut self, link: L, from: IpAddr, to: IpAddr) -> AcceptedConnection<L> {
+    pub fn accepted(&mut self, link: L, remote: SocketAddr, to: IpAddr) -> AcceptedConnection<L> {
         // An IPv6 socket shows an IPv4 address as `::ffff:10.0.0.1`. Both forms must compare as equal.
-        let from = from.to_canonical();
+        let from = remote.ip().to_canonical();
         let is_here = to.to_canonical() == from;
 
         self.limits.by_address.add(from);
         AcceptedConnection {
             link,
             from,
+            port: remote.port(),
             is_here,
             role: RemoteRole::Unknown,
             partial_frame: PartialFrameId::default(),
@@ -519,7 +521,8 @@ impl<L: Clone> ShardServer<L> {
         if connection.opening.is_redis() {
             self.shard.clients().speak_redis(id);
         }
-        self.shard.clients().came_from(id, connection.from);
+        let now_us = self.shard.now_us();
+        self.shard.clients().came_from(id, SocketAddr::new(connection.from, connection.port), now_us);
 
         connection.role = RemoteRole::Client { id };
         self.end_handshake(connection);

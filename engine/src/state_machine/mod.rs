@@ -467,6 +467,12 @@ impl StateMachine {
         Forecast::default().add_command(operation, self)
     }
 
+    /// Visits some keys of clients, each with the length of its value. A walk begins at position 0, and goes on at the
+    /// returned position until that is `None`.
+    pub(crate) fn visit_sizes(&self, position: u64, visit: impl FnMut(&[u8], usize)) -> Option<u64> {
+        self.store.visit_sizes(position, visit)
+    }
+
     /// Answers a request of gets, read commands or a range from the current state. `now_ms` is the wall-clock time,
     /// used to report the remaining TTL of keys.
     ///

@@ -66,7 +66,7 @@ fn a_node_dials_back_at_once_only_if_the_port_of_its_peer_was_closed() {
         assert!(peer.server.connected(peer.sender, (), &peer.board, &mut hello));
         let mut received = ReceiveBuffer::new();
         received.extend(&hello);
-        let mut connection = server.accepted((), Ipv4Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into());
+        let mut connection = server.accepted((), (Ipv4Addr::LOCALHOST, 50_000).into(), Ipv4Addr::LOCALHOST.into());
         assert_eq!(server.greet(&mut connection, &mut received, &mut board, 0, &mut Vec::new()), Greeting::Stays);
 
         let new_sender = next_sender(&mut server);

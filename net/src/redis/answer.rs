@@ -26,6 +26,8 @@ pub enum Answer {
     Values,
     /// How many keys had a value.
     Count,
+    /// The bytes of the first value and these further ones, or null.
+    Size(u16),
     /// The reply that the replica has already encoded.
     Reply,
     /// The replies to all commands of a transaction, or null if a version check failed, or one error if a limit refused it.
@@ -55,6 +57,10 @@ impl Answer {
                 strings.for_each(|value| bulk_or_null(out, value, version));
             }
             Self::Count => reply::integer(out, results.iter().filter(|result| had_value(result)).count() as i64),
+            Self::Size(further_bytes) => match values().next().flatten() {
+                Some(value) => reply::integer(out, value.len() as i64 + i64::from(further_bytes)),
+                None => reply::null(out, version),
+            },
             Self::Reply => replies(results).for_each(|text| reply::translated(out, text, version)),
             Self::Transaction if !took_effect(results) => reply::null_array(out, version),
             Self::Transaction

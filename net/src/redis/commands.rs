@@ -256,6 +256,13 @@ pub fn find(name: &[u8]) -> Option<&'static Command> {
     }
 }
 
+/// The position of a command in [`COMMANDS`]; `None` for a hidden one.
+#[inline]
+#[must_use]
+pub fn number_of(command: &Command) -> Option<usize> {
+    COMMANDS.element_offset(command)
+}
+
 /// The number of buckets of [`BY_NAME`], a power of two.
 const BUCKETS: usize = 512;
 

@@ -4,12 +4,12 @@
 //! |---|---|---|---|---|
 //! | `Hello`, `Welcome`, `Refused` | archive | | [`view_hello`], [`view_welcome`], [`view_refused`] | `append_frame` |
 //! | `Introduction` | archive, 17 bytes | | [`view_introduction`] | `append_frame` |
-//! | `Request` | archive | | [`view_request`] | [`RequestRef::append_frame`] |
+//! | `Request` | archive | a gateway's client (`traffic.rs`) | [`view_request`] | [`RequestRef::append_frame`] |
 //! | `Reply` | archive | | [`view_reply`] | [`ReplyRef::append_frame`], [`append_done`] |
 //! | `Raft` | archive, 45 bytes | | [`view_peer_message`] | [`PeerMessage::append_frame`] |
 //! | `Append` | archive, 45 bytes | records | [`view_peer_message`] | [`begin_append`] |
 //! | `Digest` | archive, 20 bytes | | [`view_digest`] | [`Digest::append_frame`] |
-//! | `Status`, `Goodbye` | empty | | | [`append_status`], [`append_goodbye`] |
+//! | `Status`, `Goodbye` | empty, or `traffic` | | | [`append_status`], [`append_goodbye`] |
 //! | `StatusReply` | JSON text | | | [`append_status_reply`] |
 //! | `Admin` | archive | | [`view_admin_request`] | [`AdminRequest::append_frame`] |
 //! | `AdminReply` | archive | | [`view_admin_reply`] | [`AdminReply::append_frame`] |
@@ -111,6 +111,7 @@ pub use self::{
     oldest::OldestProtocol,
     pins::Pins,
     placement::append_placement,
+    session::{WITH_TRAFFIC, append_status_with_traffic},
     standing::{LogTimeReading, SNAPSHOT_WINDOW_BYTES, Standing},
     stranded::Stranded,
     tagged::{Tagged, append_no_leases, append_writing},

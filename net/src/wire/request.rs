@@ -488,8 +488,8 @@ impl ArchivedRequest {
 /// If `frame` is not a request frame.
 #[inline]
 pub fn set_session(frame: &mut [u8], client: u64, sequence: u64, acknowledged: u64) {
-    let root = frame.len() - size_of::<ArchivedRequest>();
-    assert!(root >= frame::HEADER_BYTES, "a request frame ends with its root");
+    let root = frame::head_end(frame) - size_of::<ArchivedRequest>();
+    assert!(root >= frame::HEADER_BYTES, "the head of a request ends with its root");
     let mut set = |offset: usize, number: u64| {
         frame[root + offset..root + offset + 8].copy_from_slice(&number.to_le_bytes());
     };

@@ -196,6 +196,16 @@ pub fn append_status(out: &mut Vec<u8>, correlation: u32) -> usize {
     frame::begin(out, FrameKind::Status, correlation).finish()
 }
 
+/// The head of a `Status` frame that asks for the traffic of the shard too.
+pub const WITH_TRAFFIC: &[u8] = b"traffic";
+
+/// Like [`append_status`], with [`WITH_TRAFFIC`].
+pub fn append_status_with_traffic(out: &mut Vec<u8>, correlation: u32) -> usize {
+    let mut frame = frame::begin(out, FrameKind::Status, correlation);
+    frame.bytes().extend_from_slice(WITH_TRAFFIC);
+    frame.finish()
+}
+
 /// Appends a `StatusReply` frame: JSON text, opaque here, as the head.
 pub fn append_status_reply(out: &mut Vec<u8>, correlation: u32, json: &str) -> usize {
     let mut frame = frame::begin(out, FrameKind::StatusReply, correlation);

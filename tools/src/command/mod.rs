@@ -31,7 +31,7 @@ use ringraft_client::tokio::ConnectError;
 use ringraft_net::wire::{CLIENT_PROTOCOL_VERSION, PROTOCOL_VERSION, PROTOCOL_VERSION_BEFORE};
 use ringraft_tools::{credentials, output};
 
-use self::admin::{access, backup, config, dashboard, import, members, snapshot, status, tls, transfer, wait};
+use self::admin::{access, backup, config, dashboard, import, members, snapshot, status, tls, top, transfer, wait};
 use self::client::{batch, cas, delete, get, list, lock, put, shell, watch};
 use self::experiment::{bench, chaos, matrix, profile, sim};
 use self::help::{completions, man, overview, tips};
@@ -49,6 +49,7 @@ Examples:
   ringraft lock --dir ./cluster job -- ./job.sh   runs a command while it holds a lock
   ringraft shell --dir ./cluster                  an interactive shell
   ringraft dashboard --dir ./cluster              a live view of the cluster
+  ringraft top --dir ./cluster                    its hot keys, busy clients and slow requests
   ringraft cluster stop --dir ./cluster
   ringraft profile                                flame graphs of a cluster under load
   ringraft config default > node.toml             every setting, explained
@@ -122,6 +123,7 @@ enum CliCommand {
     Shell(shell::Shell),
     #[command(visible_alias = "admin")]
     Dashboard(dashboard::Dashboard),
+    Top(top::Top),
     #[command(subcommand)]
     Config(config::ConfigCommand),
     List(list::ListKeys),
@@ -205,7 +207,7 @@ impl CliCommand {
             Self::Get(_) | Self::GetBatch(_) | Self::List(_) | Self::Watch(_) | Self::Status(_) | Self::Wait(_) => {
                 false
             }
-            Self::Shell(_) | Self::Dashboard(_) | Self::Wal(_) | Self::Doctor(_) => false,
+            Self::Shell(_) | Self::Dashboard(_) | Self::Top(_) | Self::Wal(_) | Self::Doctor(_) => false,
             Self::Completions(_) | Self::Man(_) | Self::Version => false,
         }
     }
@@ -260,6 +262,7 @@ fn execute(command: CliCommand) -> ExitCode {
         CliCommand::DeleteBatch(arguments) => batch::delete(&arguments),
         CliCommand::Shell(arguments) => shell::run(&arguments),
         CliCommand::Dashboard(arguments) => dashboard::run(&arguments),
+        CliCommand::Top(arguments) => top::run(&arguments),
         CliCommand::Config(arguments) => config::run(&arguments),
         CliCommand::List(arguments) => list::run(&arguments),
         CliCommand::Watch(arguments) => watch::run(&arguments),

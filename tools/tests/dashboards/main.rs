@@ -81,6 +81,22 @@ fn dashboards_ask_only_for_metrics_that_there_are() {
 }
 
 #[test]
+fn a_series_of_one_node_is_named_after_it() {
+    let board: serde_json::Value = serde_json::from_str(&read("grafana/dashboards/raft-node.json")).expect("JSON");
+    let panels = board["panels"].as_array().expect("panels").iter();
+    let targets = panels.flat_map(|panel| panel["targets"].as_array().into_iter().flatten());
+
+    // A query that begins with a metric's name sums nothing up, so it gives a series for each node.
+    let of_nodes: Vec<_> =
+        targets.filter(|it| it["expr"].as_str().is_some_and(|expr| expr.starts_with("ringraft_"))).collect();
+    assert!(!of_nodes.is_empty());
+    for target in of_nodes {
+        let legend = target["legendFormat"].as_str().unwrap_or_default();
+        assert!(legend.contains("{{instance}}") || legend.contains("{{node}}"), "{target}");
+    }
+}
+
+#[test]
 fn alerts_ask_only_for_metrics_that_there_are() {
     let expressions = expressions_of_rules(&read("alerts.yml"));
     assert!(expressions.len() >= 5, "{expressions:?}");

@@ -73,6 +73,8 @@ impl RequestSource {
             Ok(proven) => ClientIdentity::Named(ClientNames {
                 proven,
                 from: Some(unverified.from),
+                port: unverified.port,
+                is_grpc: false,
                 unverified: Some(Arc::clone(unverified)),
             }),
             Err(error) => ClientIdentity::Wrong(unverified.from, error),

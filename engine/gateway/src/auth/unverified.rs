@@ -11,13 +11,14 @@ use tokio::time::sleep;
 #[derive(Debug)]
 pub(crate) struct UnverifiedClient {
     pub(crate) from: IpAddr,
+    pub(crate) port: u16,
     /// Whether a request on this connection had a valid token.
     is_known: AtomicBool,
 }
 
 impl UnverifiedClient {
-    pub(crate) fn new(from: IpAddr) -> Arc<Self> {
-        Arc::new(Self { from, is_known: AtomicBool::new(false) })
+    pub(crate) fn new(from: IpAddr, port: u16) -> Arc<Self> {
+        Arc::new(Self { from, port, is_known: AtomicBool::new(false) })
     }
 
     /// Records that a request had a valid token.

@@ -188,7 +188,7 @@ async fn outcome(
 fn every_guard_holds_on_every_route() {
     run(async {
         let own = ["host", "localhost"];
-        let without_token = ClientIdentity::Unnamed(UnverifiedClient::new([127, 0, 0, 1].into()));
+        let without_token = ClientIdentity::Unnamed(UnverifiedClient::new([127, 0, 0, 1].into(), 1));
         for (requests_max, identity, header, expected) in [
             (9, named("ada"), ["host", "evil.example"], ["403", "403"]),
             (9, named("ada"), ["origin", "http://evil.example"], ["403", "403"]),

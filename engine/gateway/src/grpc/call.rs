@@ -54,7 +54,7 @@ impl CallContext {
     /// A call with this metadata.
     pub(super) fn of(state: GatewayState, metadata: &MetadataMap) -> Result<Self, Status> {
         let timeout = deadline::of(metadata, state.settings().request_timeout)?;
-        Ok(Self { state, timeout, deadline: Instant::now() + timeout })
+        Ok(Self { state: state.for_grpc(), timeout, deadline: Instant::now() + timeout })
     }
 
     /// Executes several operations of one group atomically.

@@ -120,7 +120,7 @@ impl World {
                 // Like an operator or a gateway, the prober gets a connection although other clients have taken all theirs.
                 let is_prober = matches!(dialer, Party::Client { client, .. } if client == self.plan.prober());
                 let from = if is_prober { here } else { dialer };
-                let mut connection = host.server.accepted(link, machine(from), machine(here));
+                let mut connection = host.server.accepted(link, (machine(from), 0).into(), machine(here));
                 connection.prove(self.plan.proof(dialer));
                 let (received, reading) = (ReceiveBuffer::new(), Reading::First);
                 host.accepted

@@ -306,6 +306,7 @@ impl ReadServer<'_> {
             }
             Ok(view) => {
                 let clock_ms = self.state.clock_ms(replies.now);
+                replies.clients.traffic.begin_run(requester.id());
                 machine.read(view, clock_ms, |outcome| {
                     replies.count(requester, &outcome, Some(time));
                     replies.read(requester, position, term, outcome);

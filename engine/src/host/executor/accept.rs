@@ -96,7 +96,7 @@ pub(in crate::host) async fn accept_forever(host: Rc<ShardHost>, listener: &TcpL
         let Ok(to) = stream.local_address() else { continue };
 
         let link = ConnectionHandle::new(host.sockets.add(stream));
-        let connection = host.server.borrow_mut().accepted(link.clone(), from.ip(), to.ip());
+        let connection = host.server.borrow_mut().accepted(link.clone(), from, to.ip());
         spawn(run_connection(Rc::clone(&host), link, connection));
     }
 }

@@ -158,6 +158,7 @@ fn configure(shard: &mut Shard, number: u16, config: &ValidNodeConfig, fallback:
 
     // The shard decides nothing by these. It shows them in its status and in the texts of refusals.
     shard.cpu_clock = Some(clock::cpu_us);
+    shard.clients().traffic.cpu_clock = Some(clock::thread_cpu_us);
     shard.io_backend = if fallback.is_some() { "epoll" } else { "io_uring" };
     shard.listen_address = config.listen_address(0); // every shard names the address of the first
     shard.caveats = fallback.map(environment::fallback_caveat).into_iter().collect();

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the buffer is bounded.
 
-use std::net::IpAddr;
+use std::net::SocketAddr;
 
 use ringraft_access::{AuditEvent, Refusals, change, identity};
 use ringraft_net::wire::AdminRequest;
@@ -20,10 +20,13 @@ pub(super) struct Audit {
 }
 
 impl Clients {
-    /// Records a connection's source address.
-    pub fn came_from(&mut self, id: ConnectionId, from: IpAddr) {
+    /// Records where a new connection comes from.
+    pub fn came_from(&mut self, id: ConnectionId, from: SocketAddr, now_us: u64) {
         if let Some(client) = self.find(id) {
-            client.from = Some(from);
+            client.from = Some(from.ip());
+            client.activity.port = from.port();
+            client.activity.opened_us = now_us;
+            client.activity.active_us = now_us;
         }
     }
 

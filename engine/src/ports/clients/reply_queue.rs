@@ -356,7 +356,7 @@ impl ReplyQueue {
 
     /// Reserves a position in the queue for the reply to `request`. Returns the request's number.
     pub(crate) fn begin(&mut self, request: OpenRequest) -> u32 {
-        let number = self.first.wrapping_add(self.pending.len() as u32);
+        let number = self.next_number();
         self.under_way_bytes += request.bytes;
         self.count(&request, 1);
         if request.then == Then::Block {
@@ -371,11 +371,17 @@ impl ReplyQueue {
     /// The reply makes the connection full only after [`Self::park_early_replies`]. So all early reads that arrive together
     /// share one round, as far as `Clients::parking_space` allows.
     pub(crate) fn begin_early(&mut self, request: OpenRequest, reply: Vec<u8>) -> u32 {
-        let number = self.first.wrapping_add(self.pending.len() as u32);
+        let number = self.next_number();
         self.count(&request, 1);
         self.new_early_bytes += reply.len();
         self.pending.push_back(PendingReply::Unconfirmed(request, reply));
         number
+    }
+
+    /// The number that the next request gets.
+    #[inline]
+    pub(crate) fn next_number(&self) -> u32 {
+        self.first.wrapping_add(self.pending.len() as u32)
     }
 
     /// Ends a run of [`Self::begin_early`].

@@ -4,6 +4,7 @@ pub mod changes;
 pub(super) mod clocks;
 pub(super) mod disk_queue;
 pub mod inspect;
+pub(super) mod largest;
 pub(super) mod metrics;
 pub(super) mod report;
 pub mod status;

@@ -4,9 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::status_report::{LatencyTotals, OutlookReport, RoomReport, ShardReport, StatusRefusal, WalReport};
+use ringraft_net::status_report::{
+    GroupRequestCounts, LatencyTotals, OutlookReport, ReplicaReport, RoomReport, ShardReport, StatusRefusal, WalReport,
+};
 
 use crate::metrics::histogram::Histogram;
+use crate::ports::clients::ConnectionId;
 use crate::shard::{Shard, scrub};
 use crate::topology::{CONTROL_VOTERS, FORMAT_4_SINCE, NodeState, Outlook, Placement};
 
@@ -17,17 +20,28 @@ impl Shard {
     /// The status as JSON, as clients get it.
     #[must_use]
     pub fn status_json(&self) -> String {
-        serde_json::to_string(&self.status()).unwrap_or_else(|error| error_json(&error.to_string()))
+        json_of(&self.status())
+    }
+
+    /// The same with the traffic, in which `asker` sees only the keys that it may read.
+    pub(in crate::shard) fn traffic_json(&mut self, asker: ConnectionId) -> String {
+        let (clients, now_us) = (&self.io.clients, self.io.now_us);
+        let may_read = &|key: &[u8]| clients.may_read(asker, key);
+
+        let mut traffic = clients.traffic.report(self.settings.groups, may_read, now_us);
+        (traffic.largest_values, traffic.has_seen_all_values) = self.largest.ask(may_read, now_us);
+        json_of(&ShardReport { traffic: Some(traffic), ..self.status() })
     }
 
     /// The state of this shard.
     #[must_use]
     pub fn status(&self) -> ShardReport {
         let topology = &self.settings.topology;
-        let replicas = self
-            .groups
-            .iter()
-            .map(|group| group.inspect(&self.io.peers).status(self.io.storage.snapshot_index(group.id())));
+        let replicas = self.groups.iter().map(|group| {
+            let [reads, writes] = self.io.metrics.group_requests.of(group.id());
+            let status = group.inspect(&self.io.peers).status(self.io.storage.snapshot_index(group.id()));
+            ReplicaReport { requests: Some(GroupRequestCounts { reads, writes }), ..status }
+        });
         ShardReport {
             groups: replicas.collect(),
             nodes: self.control.gossip.node_statuses(self.ticks, &self.settings),
@@ -165,6 +179,10 @@ impl Shard {
     pub(super) fn silent_peers(&self) -> Vec<u64> {
         self.io.peers.table.silent_or_distant().map(|node| node.0).collect()
     }
+}
+
+fn json_of(status: &ShardReport) -> String {
+    serde_json::to_string(status).unwrap_or_else(|error| error_json(&error.to_string()))
 }
 
 /// The JSON that is sent instead of a status that cannot be provided.

@@ -91,15 +91,26 @@ impl Connection<'_> {
 
     /// Replies to a command that affects all clients of this address. Returns whether the client has the right to it.
     pub(super) fn confirm_operator(&mut self, action: &'static str, out: &mut Vec<u8>) -> bool {
-        let allowed = self.shard.clients.caller(self.id).check_cluster(ClusterRight::Operate);
-        match &allowed {
-            Ok(()) => reply::simple(out, "OK"),
-            Err(denied) => {
-                self.shard.clients.note_denied(self.id, action, &denied.to_string(), self.shard.now.clock_us);
-                reply::error(out, &format!("NOPERM {denied}"));
-            }
+        let is_allowed = self.has_right(ClusterRight::Operate, action, out);
+        if is_allowed {
+            reply::simple(out, "OK");
         }
-        allowed.is_ok()
+        is_allowed
+    }
+
+    /// Whether the client has a right in the cluster. If not, this audits the `action`, and appends the error.
+    pub(super) fn has_right(&mut self, right: ClusterRight, action: &'static str, out: &mut Vec<u8>) -> bool {
+        let Err(denied) = self.shard.clients.caller(self.id).check_cluster(right) else { return true };
+        self.shard.clients.note_denied(self.id, action, &denied.to_string(), self.shard.now.clock_us);
+        reply::error(out, &format!("NOPERM {denied}"));
+        false
+    }
+
+    /// Sets the name that the client has given itself.
+    pub(super) fn set_name(&mut self, name: &[u8]) {
+        if let Some(activity) = self.shard.clients.activity_mut(self.id) {
+            activity.name = name.to_vec();
+        }
     }
 
     /// Turns a command into a request, if it may run now.

@@ -17,6 +17,9 @@ use crate::shard::requests::batch::RequestBatch;
 /// The error for a command whose pipeline has failed: an earlier command was refused after waiting.
 pub(super) const BEHIND_FAILURE: &str = "TRYAGAIN not done: an earlier command of this pipeline was not done";
 
+/// About what a key takes in a replica beside its name and its value: its head, and its place in the table.
+const KEY_OVERHEAD_BYTES: usize = 48;
+
 /// Why a command has no slot. The text is its reply.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SlotError {
@@ -113,6 +116,22 @@ pub(super) fn ask<'a>(command: &Command, words: &Words<'a>) -> DataRequest<'a> {
         _ => (One(OperationRef::Command { group: None, text: words.text() }), Answer::Reply),
     };
     DataRequest { operations, class: command.class(words.from(0)), answer }
+}
+
+/// Translates `MEMORY USAGE key [SAMPLES count]`. A collection is one value, so its size needs no samples.
+pub(super) fn ask_memory_usage<'a>(words: &Words<'a>) -> Result<DataRequest<'a>, &'static str> {
+    let is_at = |position, word: &[u8]| words.get(position).is_some_and(|given| given.eq_ignore_ascii_case(word));
+    let Some(key) = words.get(2).filter(|_| is_at(1, b"USAGE")) else {
+        return Err("ERR unknown subcommand or wrong number of arguments: expected MEMORY USAGE key");
+    };
+    let has_samples = words.len() == 5 && is_at(3, b"SAMPLES");
+    if words.len() > 3 && !has_samples {
+        return Err("ERR syntax error");
+    }
+
+    // Admission refuses a key that is too long.
+    let answer = Answer::Size(u16::try_from(key.len() + KEY_OVERHEAD_BYTES).unwrap_or(u16::MAX));
+    Ok(DataRequest { operations: Operations::One(OperationRef::Get { key }), class: Class::Read, answer })
 }
 
 /// The keys that an `EVAL` names.

@@ -27,7 +27,9 @@ use ringraft_net::wire::{self, Consistency, OperationRef, RequestClass, RequestR
 use super::connection::Connection;
 use super::data::DataRequest;
 use crate::group::Group;
-use crate::ports::clients::{OpenRequest, Path, Then};
+use crate::metrics::group_requests::RequestKind;
+use crate::metrics::traffic::COSTLY_BYTES;
+use crate::ports::clients::{OpenRequest, Path, Requester, Then};
 use crate::shard::requests::admission::is_reserved;
 use crate::shard::requests::batch::reply_size;
 
@@ -63,10 +65,23 @@ pub(super) fn try_answer(client: &mut Connection<'_>, asked: &DataRequest<'_>) -
         return false;
     }
 
+    // A command on short values is never costly, so most reads need no closer estimate.
+    let cost_of = |operation| machine.cost_of(operation);
+    let cost_bytes = if size.bytes < COSTLY_BYTES { 0 } else { operations.iter().map(cost_of).sum() };
+    let requester = Requester { connection: client.id, correlation: client.queue.next_number() };
+    let pick = client.shard.clients.traffic.pick(cost_bytes, now_us);
+    if let Some(pick) = pick {
+        client.shard.clients.follow(requester, pick, operations.iter().copied(), RequestKind::Read, &[]);
+        client.shard.clients.traffic.begin_run(requester.id());
+    }
+
     let mut reply = Vec::new();
     machine.read_valid(operations.iter().copied(), clock_ms, |outcome| {
         asked.answer.append(&outcome, slot, client.queue.version, &mut reply);
     });
+    if pick.is_some() {
+        client.shard.clients.traffic.end_run(requester.id());
+    }
 
     // The reply counts against this turn's budget, and against its user's rate limit.
     client.shard.clients.note_work(reply.len() + machine.take_read_work());

@@ -23,6 +23,7 @@ mod blocking;
 mod cluster;
 mod connection;
 mod data;
+mod diagnosis;
 mod early;
 mod groups;
 mod lookahead;
@@ -51,7 +52,7 @@ use self::script_runs::ScriptRunner;
 use self::scripts::ScriptCache;
 use self::server::Server;
 use self::session::Sessions;
-use self::table::{CommandAction, Here, TransactionCommand};
+use self::table::{CommandAction, CommandSpec, Here, TransactionCommand};
 use super::requests::batch::RequestBatch;
 use super::requests::lanes::Lanes;
 use super::requests::waiting::WaitingRequests;
@@ -211,7 +212,19 @@ impl Commands {
             Awaits::Nothing => {}
         }
         let Some(name) = words.get(0) else { return Next::Taken };
-        let Some(command) = table::find(name) else { return client.refuse(&unknown(name, words)) };
+        let Some((number, command)) = table::find_numbered(name) else { return client.refuse(&unknown(name, words)) };
+
+        // A command that waits is tried again, and must count only once.
+        let next = self.run_known(client, command, words);
+        if next == Next::Taken {
+            client.shard.clients.traffic.commands.count_call(number, command.name);
+            client.shard.clients.note_request(client.id, command.name, client.shard.now.clock_us);
+        }
+        next
+    }
+
+    #[inline]
+    fn run_known(&mut self, client: &mut Connection<'_>, command: CommandSpec, words: &Words<'_>) -> Next {
         if !command.takes(words.len()) {
             if let CommandAction::Transaction(TransactionCommand::Execute) = command.action {
                 client.session.end_transaction();
@@ -243,7 +256,12 @@ impl Commands {
             CommandAction::Script(_) if !client.shard.settings.live.runs_scripts => {
                 client.refuse("ERR this node runs no scripts: its setting `scripts` is off")
             }
-            CommandAction::Script(eval) => self.cache.eval(client, eval, command.name.ends_with("_ro"), words),
+            CommandAction::Script(eval) => self.cache.eval(client, eval, command.name, words),
+            CommandAction::Memory if is_queued => client.refuse("ERR MEMORY cannot be part of a transaction"),
+            CommandAction::Memory => match data::ask_memory_usage(words) {
+                Ok(asked) => client.ask(&asked, Then::Reply),
+                Err(text) => client.refuse(text),
+            },
             CommandAction::Here(action) if is_queued && !action.ends_transaction() => {
                 client.refuse("ERR a transaction has only commands about keys")
             }

@@ -253,6 +253,7 @@ impl ScriptRunner {
                 if matches!(result, Value::Null | Value::Error(_)) { RequestEnd::Failed } else { RequestEnd::Done };
             let kind = if call.is_read_only { RequestTime::Read } else { RequestTime::Write };
             shard.count(end, Some(kind(shard.now.clock_us.saturating_sub(call.arrived_us))));
+            shard.clients.traffic.answered(call.requester.id(), None, shard.now.clock_us);
             if let Some(slot) = lane {
                 shard.count_script(slot, call.is_read_only);
             }
@@ -285,7 +286,10 @@ impl ScriptHost<'_, '_, '_> {
         let script = Script { source: &call.source, keys, arguments };
         let (reply, time) = interpreter.run(script, |words, out| self.carry_out(call, words, out));
         call.reply = self.dry_run.as_ref().and_then(|run| run.reached_limit()).map_or(reply, error);
-        self.shard.settings.script_time.unwrap_or(time)
+
+        let time = self.shard.settings.script_time.unwrap_or(time);
+        self.shard.clients.traffic.add_run(call.requester.id(), time.as_micros() as u64);
+        time
     }
 
     /// Keeps the changes of a script, unless it has failed or must wait for its user's limits.
@@ -351,6 +355,7 @@ impl ScriptHost<'_, '_, '_> {
 fn refuse(call: &ScriptCall, text: &str, shard: &mut RedisPort<'_>) {
     shard.count(RequestEnd::Failed, None);
     shard.counters.replies += 1;
+    shard.clients.traffic.answered(call.requester.id(), None, shard.now.clock_us);
     shard.clients.answer_script(call.requester, &error(text));
 }
 

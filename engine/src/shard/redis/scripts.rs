@@ -5,12 +5,16 @@ use std::rc::Rc;
 
 use ringraft_net::redis::{Words, reply};
 use ringraft_net::slots;
+use ringraft_net::wire::OperationRef;
 use ringraft_scripts::{SOURCE_BYTES_MAX, name_of};
 
 use super::connection::{Connection, Next};
 use super::data::{SlotError, script_keys};
 use super::table::{Eval, refuse_part};
 use crate::group::Group;
+use crate::metrics::group_requests::RequestKind;
+use crate::metrics::traffic::{COSTLY_BYTES, KeyStart, TrafficRequest};
+use crate::ports::clients::Requester;
 use crate::shard::requests::lanes::ScriptCall;
 
 /// The length of a script's name: a SHA-1 in hexadecimal digits.
@@ -76,9 +80,10 @@ impl ScriptCache {
         &mut self,
         client: &mut Connection<'_>,
         eval: Eval,
-        is_read_only: bool,
+        name: &'static str,
         words: &Words<'_>,
     ) -> Next {
+        let is_read_only = name.ends_with("_ro");
         let keys = script_keys(words);
         let mut key_slots = keys.iter().flatten().map(|key| slots::slot(key));
         let slot = key_slots.next();
@@ -114,6 +119,7 @@ impl ScriptCache {
         if eval == Eval::Text {
             self.evaluated.add(&name_of(&source), &source);
         }
+        follow_script(client, requester, name, is_read_only, &keys);
         let call = ScriptCall {
             requester,
             lane: slot,
@@ -158,4 +164,23 @@ impl ScriptCache {
             (other, _) => refuse_part("SCRIPT", other, out),
         }
     }
+}
+
+/// Lets `metrics/traffic` follow a script. Nobody can tell what it will cost, so each counts as costly.
+fn follow_script(
+    client: &mut Connection<'_>,
+    requester: Requester,
+    name: &'static str,
+    is_read_only: bool,
+    keys: &[&[u8]],
+) {
+    let clients = &mut *client.shard.clients;
+    let Some(pick) = clients.traffic.pick(COSTLY_BYTES, client.shard.now.clock_us) else { return };
+    let Some(sender) = clients.sender(client.id) else { return };
+
+    let kind = if is_read_only { RequestKind::Read } else { RequestKind::Write };
+    let key = KeyStart::of(keys.first().copied().unwrap_or_default());
+    let request = TrafficRequest { command: name, kind, key, sender };
+    let operations = keys.iter().map(|key| OperationRef::Get { key });
+    clients.traffic.follow(requester.id(), pick, request, operations);
 }

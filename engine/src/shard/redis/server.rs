@@ -9,15 +9,18 @@ use ringraft_raft::{GroupId, NodeId};
 use super::cluster::{self, Reachable};
 use super::connection::{Connection, Next};
 use super::data::script_keys;
+use super::diagnosis::{self, id_of};
 use super::port::RedisPort;
 use super::scripts::ScriptCache;
 use super::table::{CommandAction, CommandSpec, Here, all, find, refuse_part};
 use super::time::TimeCommand;
 use crate::group::Group;
-use crate::ports::clients::ConnectionId;
+use crate::metrics::traffic::CommandStats;
 
 /// Longest name that a client may give itself.
 const NAME_BYTES_MAX: usize = 256;
+/// The arguments of `INFO` that ask for the statistics of the commands.
+const STATS_SECTIONS: [&[u8]; 3] = [b"commandstats", b"all", b"everything"];
 /// The fixed settings that `CONFIG GET` reports.
 const SETTINGS: &[(&str, &str)] = &[
     ("appendonly", "yes"),
@@ -71,8 +74,9 @@ impl Server {
                 reply::simple(&mut out, "OK");
             }
             Here::Reset => {
-                (client.queue.version, client.session.reads_here, client.session.name) =
-                    (Version::Two, false, Vec::new());
+                client.queue.version = Version::Two;
+                client.session.reads_here = false;
+                client.set_name(b"");
                 client.session.end_transaction();
                 reply::simple(&mut out, "RESET");
             }
@@ -92,6 +96,7 @@ impl Server {
             Here::Config if words.get(1).is_some_and(|part| part.eq_ignore_ascii_case(b"RESETSTAT")) => {
                 if client.confirm_operator("reset the statistics", &mut out) {
                     (self.counted_from, client.shard.clients.opened) = (client.shard.counters.replies, 0);
+                    client.shard.clients.traffic.commands = CommandStats::default();
                 }
             }
             Here::Config => answer_settings(words, client.shard.health.memory_budget_bytes, version, &mut out),
@@ -99,7 +104,17 @@ impl Server {
             Here::Role => answer_role(client.shard.leads_any(), &mut out),
             Here::Script => scripts.answer(client, words, &mut out),
             Here::Wait => answer_wait(&client.shard, words, &mut out),
-            Here::Info => reply::bulk(&mut out, sections(&info(client, blocked, self.counted_from), words).as_bytes()),
+            Here::SlowLog => diagnosis::answer_slowlog(client, words, &mut out),
+            Here::Info => {
+                let mut text = info(client, blocked, self.counted_from);
+
+                // As in Redis, this long section is not among the usual ones.
+                let names_stats = |word: &[u8]| STATS_SECTIONS.iter().any(|name| word.eq_ignore_ascii_case(name));
+                if words.from(1).any(names_stats) {
+                    text = format!("{text}\r\n{}", diagnosis::command_stats(&client.shard.clients.traffic.commands));
+                }
+                reply::bulk(&mut out, sections(&text, words).as_bytes());
+            }
         }
         client.reply(|reply| *reply = out);
         if action == Here::Quit { Next::Ends } else { Next::Taken }
@@ -172,7 +187,7 @@ fn hello(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u8>) {
     let role = if client.shard.leads_any() { "master" } else { "replica" };
     client.queue.version = wanted.unwrap_or(client.queue.version);
     if let Some(name) = name.filter(|name| is_name(name)) {
-        client.session.name = name.to_vec();
+        client.set_name(name);
     }
     let version = client.queue.version;
     let number = if version == Version::Two { 2 } else { 3 };
@@ -208,13 +223,17 @@ fn answer_client(client: &mut Connection<'_>, words: &Words<'_>, out: &mut Vec<u
         (b"SETINFO", 4) | (b"NO-EVICT" | b"NO-TOUCH", 3) => reply::simple(out, "OK"),
         (b"SETNAME", 3) => match words.get(2).filter(|name| is_name(name)) {
             Some(name) => {
-                client.session.name = name.to_vec();
+                client.set_name(name);
                 reply::simple(out, "OK");
             }
             None => reply::error(out, "ERR Client names cannot contain spaces, newlines or special characters."),
         },
-        (b"GETNAME", 2) if client.session.name.is_empty() => reply::null(out, client.queue.version),
-        (b"GETNAME", 2) => reply::bulk(out, &client.session.name),
+        (b"GETNAME", 2) => match client.shard.clients.activity_mut(client.id).filter(|it| !it.name.is_empty()) {
+            Some(activity) => reply::bulk(out, &activity.name),
+            None => reply::null(out, client.queue.version),
+        },
+        (b"LIST", _) => diagnosis::answer_client_list(client, words, out),
+        (b"INFO", 2) => reply::bulk(out, diagnosis::client_lines(&client.shard, |id| id == client.id).as_bytes()),
         (b"ID", 2) => reply::integer(out, id_of(client.id)),
         (other, _) => refuse_part("CLIENT", other, out),
     }
@@ -269,11 +288,6 @@ fn sections(text: &str, words: &Words<'_>) -> String {
     if wanted.is_empty() { text.to_owned() } else { wanted.concat() }
 }
 
-/// The Redis client id, never 0.
-fn id_of(connection: ConnectionId) -> i64 {
-    (i64::from(connection.generation) << 20) + i64::from(connection.slot) + 1
-}
-
 fn is_name(name: &[u8]) -> bool {
     name.len() <= NAME_BYTES_MAX && name.iter().all(u8::is_ascii_graphic)
 }
@@ -306,7 +320,8 @@ fn answer_commands(words: &Words<'_>, version: Version, out: &mut Vec<u8>) {
 /// `COMMAND GETKEYS command [argument ...]`. Clients use it when the key positions depend on the arguments.
 fn answer_keys(words: &Words<'_>, out: &mut Vec<u8>) {
     let text = reply::command(&words.from(2).collect::<Vec<_>>());
-    if let Some(CommandAction::Script(_)) = find(words.get(2).unwrap_or_default()).map(|command| command.action) {
+    let action = find(words.get(2).unwrap_or_default()).map(|command| command.action);
+    if let Some(CommandAction::Script(_)) = action {
         let mut arguments = Arguments::default();
         let is_whole = arguments.read(&text, text.len()).is_ok();
         return match script_keys(&arguments.words(&text)) {
@@ -316,6 +331,10 @@ fn answer_keys(words: &Words<'_>, out: &mut Vec<u8>) {
             }
             _ => reply::error(out, "ERR The command has no key arguments"),
         };
+    }
+    if let (Some(CommandAction::Memory), Some(key)) = (action, words.get(4)) {
+        reply::array(out, 1);
+        return reply::bulk(out, key);
     }
     let keys: Vec<&[u8]> = commands::keys(&text).collect();
     match commands::parse(&text) {

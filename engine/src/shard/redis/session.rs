@@ -1,4 +1,4 @@
-//! What a Redis client has set for its connection: its name, its transaction, the keys that it watches.
+//! What a Redis client has set for its connection: its transaction, and the keys that it watches.
 
 use ringraft_net::limits::Limits;
 use ringraft_raft::GroupId;
@@ -33,8 +33,6 @@ impl Sessions {
 pub(super) struct RedisSession {
     /// Replicas may answer its reads (`READONLY`).
     pub(super) reads_here: bool,
-    /// The name it gave itself.
-    pub(super) name: Vec<u8>,
     /// The leaderless group that the client waits for, and the tick when the wait began.
     pub(super) leaderless: Option<(GroupId, u64)>,
     /// Before this tick, a command for another leaderless group continues that wait. So a pipeline waits only once.

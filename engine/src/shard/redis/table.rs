@@ -24,6 +24,8 @@ pub(super) enum CommandAction {
     Transaction(TransactionCommand),
     /// A script.
     Script(Eval),
+    /// `MEMORY USAGE`, which is a get of its key.
+    Memory,
     /// The server, the cluster or the connection: the shard answers.
     Here(Here),
 }
@@ -68,6 +70,7 @@ pub(super) enum Here {
     Info,
     Role,
     Script,
+    SlowLog,
     Wait,
 }
 
@@ -90,6 +93,7 @@ impl CommandSpec {
         match self.action {
             CommandAction::Keys(command) => command.keys,
             CommandAction::Transaction(TransactionCommand::Watch) => (1, -1, 1),
+            CommandAction::Memory => (2, 2, 1),
             _ => (0, 0, 0),
         }
     }
@@ -101,6 +105,7 @@ impl CommandSpec {
             CommandAction::Keys(command) if command.counted > 0 => &["write", "denyoom", "movablekeys"],
             CommandAction::Keys(command) if command.reads() => &["readonly", "fast"],
             CommandAction::Keys(_) => &["write", "denyoom"],
+            CommandAction::Memory => &["readonly"],
             CommandAction::Script(_) => &["noscript", "stale", "movablekeys"],
             CommandAction::Transaction(_) => &["noscript", "loading", "stale", "fast"],
             CommandAction::Here(_) => &["loading", "stale", "fast"],
@@ -130,10 +135,18 @@ impl CommandSpec {
 
 /// Finds a command by name, ignoring case.
 pub(super) fn find(name: &[u8]) -> Option<CommandSpec> {
+    find_numbered(name).map(|(_, command)| command)
+}
+
+/// Like [`find`], with the command's position in [`all`].
+#[inline]
+pub(super) fn find_numbered(name: &[u8]) -> Option<(usize, CommandSpec)> {
     if let Some(command) = commands::find(name) {
-        return Some(of_keys(command));
+        return Some((commands::number_of(command)?, of_keys(command)));
     }
-    OTHERS.iter().find(|command| command.name.as_bytes().eq_ignore_ascii_case(name)).copied()
+
+    let position = OTHERS.iter().position(|command| command.name.as_bytes().eq_ignore_ascii_case(name))?;
+    Some((commands::COMMANDS.len() + position, OTHERS[position]))
 }
 
 fn of_keys(command: &'static commands::Command) -> CommandSpec {
@@ -199,6 +212,8 @@ static OTHERS: &[CommandSpec] = &[
     here("info", -1, Here::Info),
     here("role", 1, Here::Role),
     here("wait", 3, Here::Wait),
+    here("slowlog", -2, Here::SlowLog),
+    CommandSpec { name: "memory", arity: -2, action: CommandAction::Memory },
 ];
 
 #[cfg(test)]
@@ -211,6 +226,7 @@ mod tests {
             let found = find(command.name.to_uppercase().as_bytes()).expect("it is there");
             let first = all().position(|other| other.name == found.name);
             assert_eq!(first, Some(index), "{} stands there twice", command.name);
+            assert_eq!(find_numbered(command.name.as_bytes()).map(|(number, _)| number), Some(index));
         }
         assert!(find(b"fly").is_none());
     }

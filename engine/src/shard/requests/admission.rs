@@ -63,6 +63,7 @@ use crate::group::Group;
 use crate::group::writes::Proposal;
 use crate::metrics::group_requests::RequestKind;
 use crate::metrics::record::Rejection;
+use crate::metrics::traffic::{COSTLY_BYTES, as_meant};
 use crate::opening::{append_open_session, can_be_guessed};
 use crate::ports::clients::{ConnectionId, HeldRead, Path, Requester};
 use crate::ports::io::{Io, RETRY_AFTER_US};
@@ -252,8 +253,12 @@ impl<'a> Admission<'a> {
 
                 self.io.capacity.note_admitted(length as u64 + cost_bytes);
                 self.admitted_writes += 1;
+                offer_to_samples(requester, valid, parsed, cost_bytes as usize, self.io);
             }
             RequestClass::Read => {
+                // This comes first, because a read may be answered at once.
+                offer_to_samples(requester, valid, parsed, read_cost_bytes(request, replica), self.io);
+
                 self.io.rounds.note(RoundEvent::Read, self.io.now_us);
                 replica.read_server(self.io).take(request, parsed.head, requester);
             }
@@ -693,6 +698,27 @@ fn queue_write(proposal: Proposal, has_commands: bool, replica: &mut Group) -> u
         replica.writes.push(proposal);
     }
     replica.writes.cost_bytes() - cost_before
+}
+
+/// The bytes that a read may scan or return, as far as that is known before it runs.
+#[inline]
+fn read_cost_bytes(request: &ArchivedRequest, replica: &Group) -> usize {
+    let cost_of = |operation| match operation {
+        OperationRef::Range { .. } | OperationRef::Command { group: Some(_), .. } => COSTLY_BYTES,
+        OperationRef::Command { .. } => replica.state.machine().cost_of(&operation),
+        _ => 0,
+    };
+    request.operations().map(as_meant).map(cost_of).sum()
+}
+
+/// Lets `metrics/traffic` follow an admitted request, if that picks it.
+#[inline]
+fn offer_to_samples(requester: Requester, valid: ValidRequest<'_>, parsed: &Frame<'_>, cost_bytes: usize, io: &mut Io) {
+    if let Some(pick) = io.clients.traffic.pick(parsed.head.len() + cost_bytes, io.now_us)
+        && let Some(kind) = valid.kind
+    {
+        io.clients.follow(requester, pick, valid.request.operations(), kind, parsed.tail);
+    }
 }
 
 /// Builds the proposal that opens a session. The leader encodes it anew with the salt, so only the group comes from the

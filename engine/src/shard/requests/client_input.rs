@@ -73,12 +73,16 @@ impl Shard {
         match parsed.kind {
             FrameKind::Request => {
                 self.redis.note_others(self.io.now_us);
+                self.io.clients.note_request(connection, "", self.io.now_us);
                 let (waiting, mut admission) = self.admission();
                 waiting.request(connection, buffer, parsed, &mut admission);
             }
             FrameKind::Status => {
-                let denied = self.io.clients.caller(connection).check_cluster(ClusterRight::Status);
-                let json = denied.map_or_else(|denied| error_json(&denied.to_string()), |()| self.status_json());
+                let json = match self.io.clients.caller(connection).check_cluster(ClusterRight::Status) {
+                    Ok(()) if parsed.head == wire::WITH_TRAFFIC => self.traffic_json(connection),
+                    Ok(()) => self.status_json(),
+                    Err(denied) => error_json(&denied.to_string()),
+                };
                 wire::append_status_reply(self.io.clients.outgoing(connection), parsed.correlation, &json);
             }
             FrameKind::Admin => {

@@ -24,6 +24,16 @@ pub(in super::super) struct Scanned<'a> {
 }
 
 impl Store {
+    /// Visits the keys in the part of the table that has `position`, each with the length of its value. Returns the
+    /// position of the next part, or `None` at the end.
+    pub(in super::super) fn visit_sizes(&self, position: u64, mut visit: impl FnMut(&[u8], usize)) -> Option<u64> {
+        let (items, end) = self.table.part_from(position);
+        for item in items.filter(|item| !item.is_due(self.now_ms) && !item.key().starts_with(RESERVED)) {
+            visit(item.key(), item.value().len());
+        }
+        (end < 1 << POSITION_BITS).then_some(end)
+    }
+
     /// About `count` keys from `position` on, plus any that share the last key's position.
     pub(in super::super) fn scan(&self, mut position: u64, count: usize) -> Scanned<'_> {
         let (mut keys, mut bytes, mut last) = (Vec::new(), 0, None);

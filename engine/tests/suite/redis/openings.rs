@@ -31,7 +31,7 @@ fn greet(text: &str, is_stopping: bool) -> (Greeting, String) {
         board.life_mut().end_as(End::Asked);
     }
     server.exchange(&mut board);
-    let mut connection = server.accepted((), Ipv4Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into());
+    let mut connection = server.accepted((), (Ipv4Addr::LOCALHOST, 50_000).into(), Ipv4Addr::LOCALHOST.into());
     let mut received = ReceiveBuffer::new();
     received.extend(text.as_bytes());
     let mut answer = Vec::new();

@@ -93,7 +93,7 @@ fn the_connections_that_every_shard_must_take_do_not_count() {
         let mut server = ShardServer::new(shard, local);
         server.exchange(&mut board);
         for _ in 0..connections {
-            let mut connection = server.accepted((), Ipv4Addr::LOCALHOST.into(), Ipv4Addr::LOCALHOST.into());
+            let mut connection = server.accepted((), (Ipv4Addr::LOCALHOST, 50_000).into(), Ipv4Addr::LOCALHOST.into());
             let mut received = ReceiveBuffer::new();
             received.extend(b"PING\r\n");
             assert_eq!(server.greet(&mut connection, &mut received, &mut board, 0, &mut Vec::new()), Greeting::Stays);

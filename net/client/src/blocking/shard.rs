@@ -81,6 +81,14 @@ impl ShardConnection {
         self.receive(Conversation::poll_status)
     }
 
+    /// Like [`Self::status`], with the data of `ringraft top`.
+    #[doc(hidden)]
+    pub fn status_with_traffic(&mut self) -> Result<String, ConnectionError> {
+        self.conversation.status_with_traffic();
+        self.send()?;
+        self.receive(Conversation::poll_status)
+    }
+
     fn send(&mut self) -> Result<(), ConnectionError> {
         self.stream.send(&self.conversation.take_outgoing())
     }

@@ -66,6 +66,12 @@ impl Conversation {
         wire::append_status(&mut self.outgoing, correlation);
     }
 
+    /// Like [`Self::status`], and asks for the shard's traffic too.
+    pub(crate) fn status_with_traffic(&mut self) {
+        let correlation = self.next_correlation();
+        wire::append_status_with_traffic(&mut self.outgoing, correlation);
+    }
+
     /// Starts to watch a group. [`Self::poll_watch_event`] returns the events of all watched groups.
     pub fn watch(&mut self, request: &WatchRequest) {
         self.watch_as(request.group, request);

@@ -58,6 +58,7 @@ use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use ringraft_net::buffer::SendBuffer;
 use ringraft_net::slots;
+use ringraft_net::traffic::Origin;
 use ringraft_net::wire::{self, Consistency, OperationRef, RequestClass, RequestRef};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -351,6 +352,16 @@ impl Core {
     /// # Errors
     /// [`ClientError::BadRequest`], [`ClientError::Overloaded`].
     pub fn submit(&mut self, submission: &Submission<'_>, now_us: u64) -> Result<(), ClientError> {
+        self.submit_for(None, submission, now_us)
+    }
+
+    /// Like [`Self::submit`], for a gateway that tells the shard whose request this is.
+    pub(crate) fn submit_for(
+        &mut self,
+        origin: Option<&Origin>,
+        submission: &Submission<'_>,
+        now_us: u64,
+    ) -> Result<(), ClientError> {
         let kind = self.classify(submission)?;
         let known = self.routing.is_known();
         let operations = submission.operations;
@@ -367,7 +378,12 @@ impl Core {
         slot.group = group;
         slot.sequence = sequence;
         slot.session_generation = numbers.map_or(0, |numbers| numbers.generation);
-        let bytes = request.append_frame(&mut slot.frame, 0);
+        let mut bytes = request.append_frame(&mut slot.frame, 0);
+        // The origin only serves reports, so it must not make a request too long.
+        if let Some(origin) = origin.filter(|_| bytes + Origin::BYTES_MAX <= self.options.limits.frame_bytes_max) {
+            ringraft_net::frame::add_tail(&mut slot.frame, |tail| origin.append_to(tail));
+            bytes = slot.frame.len();
+        }
         self.slab.pending_bytes += bytes;
         self.note_timer(deadline_us);
         if bytes > self.options.limits.frame_bytes_max {

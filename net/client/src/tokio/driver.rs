@@ -106,7 +106,7 @@ impl Driver {
         let (submitted, reply) = match command {
             // The caller has given up already. After a pause there may be thousands, which would displace live requests.
             DriverCommand::Request { reply, .. } if reply.is_closed() => return,
-            DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply } => {
+            DriverCommand::Request { origin, operations, consistency, max_staleness_ms, timeout, reply } => {
                 // Most requests have one operation, which then needs no allocation.
                 let operations: &[_] = match &operations[..] {
                     [only] => &[only.as_operation_ref()],
@@ -114,7 +114,7 @@ impl Driver {
                 };
                 let deadline_us = timeout.map(|timeout| now_us.saturating_add(micros(timeout)));
                 let submission = Submission { tag, operations, consistency, max_staleness_ms, deadline_us };
-                (self.core.submit(&submission, now_us), reply)
+                (self.core.submit_for(origin.as_ref(), &submission, now_us), reply)
             }
             DriverCommand::Status { node, shard, reply } => (self.core.submit_status(tag, node, shard, now_us), reply),
             DriverCommand::Ready { reply } => return self.wait_until_ready(reply),

@@ -44,6 +44,7 @@ use ::tokio::runtime::Handle;
 use ::tokio::sync::{mpsc, oneshot};
 use ::tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use ringraft_net::tls::Tls;
+use ringraft_net::traffic::Origin;
 use ringraft_net::wire::{Consistency, Operation, OperationResult, Position};
 
 use self::driver::Driver;
@@ -107,6 +108,7 @@ enum CallReply {
 #[derive(Debug)]
 enum DriverCommand {
     Request {
+        origin: Option<Origin>,
         operations: Vec<Operation>,
         consistency: Consistency,
         max_staleness_ms: u32,
@@ -164,6 +166,8 @@ pub struct Client {
     request_timeout: Duration,
     connect_timeout: Duration,
     tls: Tls,
+    /// The client of a gateway for which this handle asks.
+    origin: Option<Origin>,
     /// The runtime of the background task. A watch link runs there too, because it may outlive the runtime of the watch
     /// that has opened it.
     runtime: Handle,
@@ -252,7 +256,7 @@ impl Client {
         let pending = PendingShare::new(Arc::clone(&pending_bytes));
         let runtime = Handle::current();
         runtime.spawn(Driver::new(core, pending, connect_timeout, tls.clone(), queue));
-        Ok(Self { commands, request_timeout, connect_timeout, tls, runtime, watch_links, pending_bytes })
+        Ok(Self { commands, request_timeout, connect_timeout, tls, origin: None, runtime, watch_links, pending_bytes })
     }
 
     /// Executes several operations on keys of one group atomically.
@@ -294,6 +298,13 @@ impl Client {
         self.submit(operations, consistency, max_staleness_ms, timeout).await
     }
 
+    /// A handle whose requests the shards report as those of `origin`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_behalf_of(&self, origin: Option<Origin>) -> Self {
+        Self { origin, ..self.clone() }
+    }
+
     /// Like [`Client::request_with`], but the request begins at once, so that several can be in flight.
     #[doc(hidden)]
     pub fn submit(
@@ -304,7 +315,8 @@ impl Client {
         timeout: Option<Duration>,
     ) -> PendingAnswer {
         let (reply, answer) = oneshot::channel();
-        let command = DriverCommand::Request { operations, consistency, max_staleness_ms, timeout, reply };
+        let command =
+            DriverCommand::Request { origin: self.origin, operations, consistency, max_staleness_ms, timeout, reply };
         PendingAnswer::new(&self.commands, command, answer)
     }
 

@@ -10,7 +10,7 @@ use clap::Command;
 /// group.
 const GROUPS: [(&str, &str); 6] = [
     ("Keys", "put get delete cas list watch lock put-batch get-batch delete-batch shell"),
-    ("Cluster", "cluster status dashboard wait node join format config tls access transfer snapshot"),
+    ("Cluster", "cluster status dashboard top wait node join format config tls access transfer snapshot"),
     ("Backups and recovery", "backup restore import repair recover wal"),
     ("Measure", "bench profile doctor tune"),
     ("Test", "sim sim-matrix chaos"),
@@ -29,6 +29,7 @@ Usage: ringraft <COMMAND> [OPTIONS]
   shell              Open an interactive shell
   cluster            Start or stop a local cluster, or prepare one on machines
   status, dashboard  Show the state of a cluster, once or live
+  top                Show hot keys, busy clients and slow requests
   node               Run a node, or list, add and remove nodes
   backup, restore    Write a backup, and create a cluster from one
   bench              Measure throughput and latency

@@ -5,19 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_net::status_report::{FollowerReport, LatencyTotals, ReplicaReport, ShardReport};
+use ringraft_net::status_report::{FollowerReport, GroupRequestCounts, LatencyTotals, ReplicaReport, ShardReport};
 
-/// One sample of the cluster's status.
-#[derive(Clone, Debug)]
-pub(super) struct StatusSample {
-    /// The time since the dashboard started.
-    pub(super) at: Duration,
-    /// The status of every shard.
-    pub(super) status: ClusterReport,
-    /// The nodes of the cluster, whether they answer or not.
-    pub(super) members: Vec<u64>,
-}
+use crate::command::admin::live::StatusSample;
 
 /// The mean and the maximum of a latency.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -52,11 +42,14 @@ pub(super) struct NodeRow {
 }
 
 /// A group.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct GroupRow {
     pub(super) group: u32,
     /// The leader that serves, and its term.
     pub(super) leader: Option<(u64, u64)>,
+    /// The requests per second at all its replicas.
+    pub(super) writes: Option<f64>,
+    pub(super) reads: Option<f64>,
     pub(super) committed: u64,
     pub(super) applied: u64,
     pub(super) keys: u64,
@@ -98,8 +91,14 @@ impl Model {
         for shard in &status.shards {
             shard.groups.iter().for_each(|group| groups.entry(group.group).or_default().push((shard.node, group)));
         }
-        let groups =
-            groups.iter().map(|(group, replicas)| group_row(*group, replicas, leaders.get(group).copied())).collect();
+        let earlier = before.map(request_counts).unwrap_or_default();
+        let seconds = before.and_then(|before| now.at.checked_sub(before.at)).unwrap_or_default().as_secs_f64();
+        let group_row = |(group, replicas): (&u32, &Vec<_>)| GroupRow {
+            writes: group_rate(replicas, &earlier, seconds, |counts| counts.writes),
+            reads: group_rate(replicas, &earlier, seconds, |counts| counts.reads),
+            ..group_row(*group, replicas, leaders.get(group).copied())
+        };
+        let groups = groups.iter().map(group_row).collect();
         let silent = status.unreachable.iter().map(|silent| silent.address.clone()).collect();
         let sum = |rate: fn(&NodeRow) -> Option<f64>| nodes.iter().filter_map(rate).reduce(|sum, rate| sum + rate);
         let (writes, reads) = (sum(|node| node.writes), sum(|node| node.reads));
@@ -155,6 +154,28 @@ fn node_row(node: u64, shards: &[&ShardReport], leads: usize, before: Option<&St
     }
 }
 
+/// The requests of each replica, by node and group.
+type RequestCounts = BTreeMap<(u64, u32), GroupRequestCounts>;
+
+fn request_counts(sample: &StatusSample) -> RequestCounts {
+    let replicas = sample.status.shards.iter().flat_map(|shard| shard.groups.iter().map(|group| (shard.node, group)));
+    replicas.filter_map(|(node, group)| Some(((node, group.group), group.requests?))).collect()
+}
+
+/// The sum of the replicas' rates; `None` if that of any replica is unknown.
+fn group_rate(
+    replicas: &[(u64, &ReplicaReport)],
+    earlier: &RequestCounts,
+    seconds: f64,
+    count: fn(&GroupRequestCounts) -> u64,
+) -> Option<f64> {
+    let growth_of = |(node, replica): &(u64, &ReplicaReport)| {
+        count(&replica.requests?).checked_sub(count(earlier.get(&(*node, replica.group))?))
+    };
+    let growth: u64 = replicas.iter().map(growth_of).sum::<Option<u64>>()?;
+    (seconds > 0.0).then(|| growth as f64 / seconds)
+}
+
 fn group_row(group: u32, replicas: &[(u64, &ReplicaReport)], leader: Option<(u64, u64)>) -> GroupRow {
     let leading = replicas.iter().find(|(node, _)| leader.is_some_and(|(leader, _)| leader == *node));
     let newest = leading.or_else(|| replicas.iter().max_by_key(|(_, replica)| replica.commit_index));
@@ -172,6 +193,8 @@ fn group_row(group: u32, replicas: &[(u64, &ReplicaReport)], leader: Option<(u64
     GroupRow {
         group,
         leader,
+        writes: None,
+        reads: None,
         committed: of_newest(|replica| replica.commit_index),
         applied: of_newest(|replica| replica.last_applied),
         keys: of_newest(|replica| replica.keys),
@@ -194,6 +217,7 @@ pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
         json!({
             "group": group, "role": role, "term": 4, "leader": 1, "serving": true, "commit_index": 100,
             "last_applied": applied, "last_index": 100, "state_hash": "00ff", "keys": 42, "waiting": 1,
+            "requests": { "reads": 10 * seconds, "writes": if role == "leader" { writes } else { 0 } },
             "followers": followers, "change": if role == "leader" { "settled" } else { "idle" },
         })
     };
@@ -219,7 +243,7 @@ pub(super) fn sample(seconds: u64, writes: u64) -> StatusSample {
     let shards = shards.into_iter().map(|shard| serde_json::from_value(shard).expect("a status")).collect();
     StatusSample {
         at: Duration::from_secs(seconds),
-        status: ClusterReport { shards, unreachable },
+        status: ringraft_engine::cluster_health::ClusterReport { shards, unreachable },
         members: vec![1, 2, 3, 4],
     }
 }

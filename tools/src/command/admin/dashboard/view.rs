@@ -1,34 +1,24 @@
 //! Draws the dashboard: a summary line, a table of nodes, a table of groups, and the key bindings.
 //!
-//! Invariant: rows that do not fit scroll. Columns that do not fit are dropped, least important first. Cells never
-//! wrap.
+//! Invariant: rows that do not fit scroll.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout};
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::Line;
-use ratatui::widgets::{Block, Borders, Paragraph, Row, Table, TableState};
+use ratatui::widgets::{Paragraph, Table, TableState};
 
 use super::model::{GroupRow, LatencyFigures, Model, NodeRow};
+use crate::command::admin::live::ViewSelection;
+use crate::command::admin::live::tables::{Column, column, silent_clause, table};
 
 /// The terminal width that fits all columns.
 pub(super) const WIDTH: u16 = 142;
-
-/// The most silent addresses that the title names. A node that is down has one for each shard.
-const SILENT_NAMED_MAX: usize = 2;
 
 /// The terminal height that fits the whole model.
 pub(super) fn height(model: &Model) -> u16 {
     let rows = model.nodes.len() + model.groups.len();
     u16::try_from(rows).unwrap_or(u16::MAX - 8).saturating_add(8)
-}
-
-/// The view state that the user controls.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct ViewSelection {
-    /// The group at the cursor.
-    pub(super) group: usize,
-    pub(super) paused: bool,
 }
 
 /// Draws one frame.
@@ -43,7 +33,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, model: &Model, choice: ViewSelection) 
     .areas(frame.area());
     frame.render_widget(Paragraph::new(title_line(model)).style(Style::new().add_modifier(Modifier::BOLD)), title);
     frame.render_widget(node_table(&model.nodes, nodes.width), nodes);
-    let mut state = TableState::new().with_selected((!model.groups.is_empty()).then_some(choice.group));
+    let mut state = TableState::new().with_selected((!model.groups.is_empty()).then_some(choice.row));
     frame.render_stateful_widget(group_table(&model.groups, groups.width), groups, &mut state);
     let paused = if choice.paused { "  paused" } else { "" };
     frame.render_widget(Paragraph::new(format!("q ends  up, down: groups  space: pause{paused}")), keys);
@@ -63,28 +53,9 @@ fn title_line(model: &Model) -> Line<'static> {
     if unled > 0 {
         text.push_str(&format!(", {unled} WITHOUT A LEADER"));
     }
-    if !model.silent.is_empty() {
-        let (named, rest) = model.silent.split_at(model.silent.len().min(SILENT_NAMED_MAX));
-        text.push_str(&format!(", no answer: {}", named.join(" ")));
-        if !rest.is_empty() {
-            text.push_str(&format!(" and {} more", rest.len()));
-        }
-    }
+    text.push_str(&silent_clause(&model.silent));
     let bad = unled > 0 || !model.silent.is_empty();
     Line::styled(text, if bad { Style::new().fg(Color::Red) } else { Style::new() })
-}
-
-/// A column of a table.
-struct Column<R> {
-    title: &'static str,
-    width: u16,
-    /// When space is short, the columns with the lowest rank are dropped first.
-    rank: u8,
-    cell: fn(&R) -> String,
-}
-
-const fn column<R>(title: &'static str, width: u16, rank: u8, cell: fn(&R) -> String) -> Column<R> {
-    Column { title, width, rank, cell }
 }
 
 const NODE_COLUMNS: [Column<NodeRow>; 14] = [
@@ -106,11 +77,13 @@ const NODE_COLUMNS: [Column<NodeRow>; 14] = [
     column("disk", 8, 12, |node| node.disk.to_owned()),
 ];
 
-const GROUP_COLUMNS: [Column<GroupRow>; 9] = [
+const GROUP_COLUMNS: [Column<GroupRow>; 11] = [
     column("group", 6, 99, |group| group.group.to_string()),
     column("leader", 7, 9, |group| group.leader.map_or_else(|| "none".to_owned(), |(node, _)| node.to_string())),
     column("term", 6, 5, |group| group.leader.map_or_else(|| "-".to_owned(), |(_, term)| term.to_string())),
-    column("committed", 12, 7, |group| group.committed.to_string()),
+    column("writes/s", 8, 7, |group| rate(group.writes)),
+    column("reads/s", 8, 7, |group| rate(group.reads)),
+    column("committed", 12, 6, |group| group.committed.to_string()),
     column("applied", 12, 4, |group| group.applied.to_string()),
     column("keys", 10, 3, |group| group.keys.to_string()),
     column("roles", 18, 6, |group| pairs(&group.roles, char::to_string)),
@@ -120,39 +93,15 @@ const GROUP_COLUMNS: [Column<GroupRow>; 9] = [
     column("change", 12, 2, |group| group.change.clone()),
 ];
 
-/// The columns that fit into `width` characters, including both borders.
-fn fitting<R>(columns: &[Column<R>], width: u16) -> Vec<&Column<R>> {
-    let mut shown: Vec<_> = columns.iter().collect();
-    while shown.iter().map(|column| column.width + 1).sum::<u16>() + 1 > width && shown.len() > 1 {
-        let lowest = shown.iter().map(|column| column.rank).min();
-        shown.retain(|column| Some(column.rank) != lowest);
-    }
-    shown
-}
-
 fn node_table(nodes: &[NodeRow], width: u16) -> Table<'static> {
     let is_good = |node: &NodeRow| node.disk == "ok";
-    table(nodes, &fitting(&NODE_COLUMNS, width), is_good, "Nodes")
+    table(nodes, &NODE_COLUMNS, width, is_good, "Nodes")
 }
 
 fn group_table(groups: &[GroupRow], width: u16) -> Table<'static> {
     let is_good = |group: &GroupRow| group.leader.is_some();
-    let table = table(groups, &fitting(&GROUP_COLUMNS, width), is_good, "Groups");
+    let table = table(groups, &GROUP_COLUMNS, width, is_good, "Groups");
     table.row_highlight_style(Style::new().add_modifier(Modifier::REVERSED))
-}
-
-fn table<R>(all: &[R], columns: &[&Column<R>], is_good: fn(&R) -> bool, title: &'static str) -> Table<'static> {
-    let header = columns.iter().map(|column| column.title);
-    let header = Row::new(header.collect::<Vec<_>>()).style(Style::new().add_modifier(Modifier::UNDERLINED));
-    let rows = all.iter().map(|row| {
-        let cells = columns.iter().map(|column| (column.cell)(row));
-        let style = if is_good(row) { Style::new() } else { Style::new().fg(Color::Red) };
-        Row::new(cells.collect::<Vec<_>>()).style(style)
-    });
-    let widths = columns.iter().map(|column| Constraint::Length(column.width));
-    Table::new(rows.collect::<Vec<_>>(), widths.collect::<Vec<_>>())
-        .header(header)
-        .block(Block::new().borders(Borders::ALL).title(title))
 }
 
 /// Formats a count, or `-` if the node does not answer.
@@ -210,7 +159,7 @@ mod tests {
             "│2 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 ok │",
             "│3 1 1 0 3 1 0 10 100 1.0 MiB/s 0.40, 12 ms -, 0.00 ms 30/320 stalled │",
             "│4 - - - - - SILENT - - - - - - - │",
-            "│0 1 4 100 100 42 1:L 2:F 3:F 2:0 3:12 │",
+            "│0 1 4 1500 30 100 100 42 1:L 2:F 3:F 2:0 3:12 │",
         ] {
             assert!(lines.iter().any(|line| line == row), "{row} is not in\n{text}");
         }
@@ -254,7 +203,7 @@ mod tests {
         let group = model.groups[0].clone();
         model.groups = (0..50).map(|number| GroupRow { group: number, ..group.clone() }).collect();
         let mut terminal = Terminal::new(TestBackend::new(WIDTH, 16)).unwrap();
-        let choice = ViewSelection { group: 40, paused: true };
+        let choice = ViewSelection { row: 40, paused: true };
         terminal.draw(|frame| draw(frame, &model, choice)).unwrap();
         let shown = terminal.backend().to_string();
         assert!(shown.contains("│40 ") && !shown.contains("│10 ") && shown.contains("paused"), "{shown}");

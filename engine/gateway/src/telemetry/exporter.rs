@@ -4,6 +4,7 @@
 //! Invariant: a batch takes at most [`EXPORT_TIMEOUT`], including connecting, and is dropped if it fails.
 //! Spans are buffered in the batch queue, not here.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -14,6 +15,8 @@ use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 use tonic::transport::Endpoint;
 use tracing::{info, warn};
 
+use super::backlog::Backlog;
+
 /// Longest time for a batch.
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -23,16 +26,17 @@ pub(super) struct Exporter {
     otlp: OtlpExporter,
     endpoint: String,
     is_failing: AtomicBool,
+    backlog: Arc<Backlog>,
 }
 
 impl Exporter {
     /// Creates an exporter that connects on its first batch. The error describes an invalid endpoint.
-    pub(super) fn new(endpoint: &str) -> Result<Self, String> {
+    pub(super) fn new(endpoint: &str, backlog: Arc<Backlog>) -> Result<Self, String> {
         let channel = Endpoint::from_shared(format!("http://{endpoint}")).map_err(|error| error.to_string())?;
         let channel = channel.connect_timeout(EXPORT_TIMEOUT).timeout(EXPORT_TIMEOUT).connect_lazy();
         let otlp = OtlpExporter::builder().with_tonic().with_channel(channel).with_timeout(EXPORT_TIMEOUT);
         let otlp = otlp.build().map_err(|error| error.to_string())?;
-        Ok(Self { otlp, endpoint: endpoint.to_owned(), is_failing: AtomicBool::new(false) })
+        Ok(Self { otlp, endpoint: endpoint.to_owned(), is_failing: AtomicBool::new(false), backlog })
     }
 
     /// Logs when exports start to fail or recover.
@@ -52,6 +56,7 @@ impl Exporter {
 impl SpanExporter for Exporter {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
         let spans = batch.len();
+        self.backlog.note_taken(spans);
         let result = self.otlp.export(batch).await;
         self.note(spans, &result);
         result

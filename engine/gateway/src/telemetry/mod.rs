@@ -14,6 +14,7 @@
 //!
 //! Metrics belong to the engine.
 
+mod backlog;
 mod exporter;
 mod request;
 mod steps;
@@ -21,7 +22,7 @@ mod timelines;
 mod writes;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use opentelemetry::trace::{Span, SpanContext, SpanKind, TraceContextExt, TraceId, Tracer, TracerProvider};
 use opentelemetry::{Context, KeyValue};
@@ -34,6 +35,7 @@ use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::sleep;
 use tracing::debug;
 
+use self::backlog::{Backlog, CountingProcessor, QUEUE_MAX};
 use self::exporter::Exporter;
 pub(crate) use self::request::TracedRequest;
 use self::steps::{Flush, Step, WriteSteps, steps_of};
@@ -49,8 +51,6 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const LOOKUP_DELAY: Duration = Duration::from_millis(200);
 /// After the spans of this many writes, the thread serves its requests again.
 const SLICE_WRITES: usize = 16;
-/// Spans that wait to be sent; more are dropped.
-const QUEUE_MAX: usize = 4_096;
 /// Maximum spans per batch.
 const BATCH_MAX: usize = 512;
 /// How long a span waits for its batch to fill.
@@ -65,19 +65,23 @@ pub(crate) struct Spans {
     tracer: SdkTracer,
     provider: SdkTracerProvider,
     writes: Arc<WriteQueue>,
+    backlog: Arc<Backlog>,
 }
 
 impl Spans {
     /// Sets up tracing for this node. Call it on the gateway's runtime, which does the sending. The error describes an
     /// invalid endpoint.
     pub(crate) fn new(node: u64, telemetry: &Telemetry) -> Result<Self, String> {
-        let exporter = Exporter::new(&telemetry.endpoint)?;
+        let backlog = Arc::<Backlog>::default();
+        let exporter = Exporter::new(&telemetry.endpoint, Arc::clone(&backlog))?;
         let batches = BatchConfigBuilder::default()
             .with_max_queue_size(QUEUE_MAX)
             .with_max_export_batch_size(BATCH_MAX)
             .with_scheduled_delay(BATCH_DELAY);
-        let processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches.build()).build();
-        Ok(Self::through(node, telemetry, processor))
+        let batches = BatchSpanProcessor::builder(exporter).with_batch_config(batches.build()).build();
+
+        let processor = CountingProcessor { batches, backlog: Arc::clone(&backlog) };
+        Ok(Self { backlog, ..Self::through(node, telemetry, processor) })
     }
 
     fn through(node: u64, telemetry: &Telemetry, processor: impl SpanProcessor + 'static) -> Self {
@@ -89,14 +93,16 @@ impl Spans {
         let sampling = Sampling::new(telemetry.sample_ratio);
         let provider = SdkTracerProvider::builder().with_span_processor(processor).with_sampler(sampling);
         let provider = provider.with_resource(resource).build();
-        Self { node, tracer: provider.tracer("ringraft"), provider, writes: Arc::default() }
+        Self { node, tracer: provider.tracer("ringraft"), provider, writes: Arc::default(), backlog: Arc::default() }
     }
 
-    /// Creates a span for each replica state change, until the future is dropped.
+    /// Creates a span for each replica state change and warns of dropped spans, until the future is dropped.
     pub(crate) async fn watch(&self, sources: &Sources) {
         loop {
             sleep(CHECK_INTERVAL).await;
             self.report_changes(sources);
+            self.backlog.note_dropped(self.writes.take_dropped());
+            self.backlog.warn(Instant::now());
         }
     }
 

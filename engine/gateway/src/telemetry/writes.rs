@@ -10,6 +10,7 @@
 //! of its request ended; the queue holds at most [`WRITES_MAX`] writes, and drops further ones.
 
 use std::mem;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -95,6 +96,7 @@ impl SentWrite<'_> {
 pub(super) struct WriteQueue {
     waiting: Mutex<Vec<AnsweredWrite>>,
     filled: Notify,
+    dropped: AtomicUsize,
 }
 
 impl WriteQueue {
@@ -110,7 +112,13 @@ impl WriteQueue {
             self.filled.notify_one();
         }
         let room = WRITES_MAX - waiting.len();
+        self.dropped.fetch_add(writes.len().saturating_sub(room), Ordering::Relaxed);
         waiting.extend(writes.into_iter().take(room));
+    }
+
+    /// The number of writes that have found no room since the last call. Each has lost at least one span.
+    pub(super) fn take_dropped(&self) -> usize {
+        self.dropped.swap(0, Ordering::Relaxed)
     }
 
     /// Returns when the first write since the last [`Self::take`] is there.

@@ -160,7 +160,7 @@ class Lab:
         """Runs a program in turns with each of these arguments. By default it is `ringraft bench`. `flags` are for `bench turns`."""
         start = shlex.join(map(str, [*self.when_quiet, *(program or [self.binary, "bench", "--json"])]))
         commands = (f"{start} {arguments}" for arguments in loads.values())
-        result = self.json([self.binary, "bench", "turns", "--json", "--rounds", str(self.size(rounds, 1)), *flags, *commands])
+        result = self.json([self.binary, "bench", "turns", "--json", "--with-generator", "--rounds", str(self.size(rounds, 1)), *flags, *commands])
         steals = (report.get("steal_percent") for reports in result["reports"] for report in reports)
         self.steal.extend(steal for steal in steals if steal is not None)
         (figure,) = result["figures"].values()

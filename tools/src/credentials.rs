@@ -39,6 +39,7 @@ const TOKEN_RULE: &str =
 static LOCAL: RwLock<BTreeMap<String, Used>> = RwLock::new(BTreeMap::new());
 /// The credentials for all other addresses.
 static OWN: OnceLock<Used> = OnceLock::new();
+static OWN_PATH: OnceLock<PathBuf> = OnceLock::new();
 
 /// The TLS settings for connecting, and the credentials that they come from, if any.
 #[derive(Clone, Default)]
@@ -135,8 +136,15 @@ impl Credentials {
 pub fn take(path: &Path) -> Result<()> {
     if OWN.get().is_none() {
         _ = OWN.set(Used::read(path)?);
+        _ = OWN_PATH.set(path.to_owned());
     }
     Ok(())
+}
+
+/// The file that was given to [`take`], for child processes that need the same credentials.
+#[must_use]
+pub fn own_path() -> Option<&'static Path> {
+    OWN_PATH.get().map(PathBuf::as_path)
 }
 
 /// Uses this credentials file for a local cluster, unless the user gave other credentials for that cluster.

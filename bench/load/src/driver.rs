@@ -280,6 +280,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
         // The observer samples the servers now, so that its figures leave out the drain.
         observer.window_ended(self.completed);
         self.drain()?;
+        self.recorder.error_texts = self.target.take_error_texts();
 
         // Once `operations_max` are sent, the rest of the schedule was never meant to be sent.
         if let Some(schedule) = &mut schedule
@@ -330,6 +331,7 @@ impl<'a, T: LoadTarget + ?Sized, C: Clock> Driver<'a, T, C> {
             if !is_window_announced && now_ns + EARLY_NS >= self.window_start_ns() {
                 is_window_announced = true;
                 observer.window_begins(self.completed);
+                self.target.take_error_texts(); // those of the warm-up
                 continue; // sampling the servers takes time, so `now_ns` is stale
             }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 
+use crate::targets::error_texts::ErrorTexts;
 use crate::targets::operation::ErrorKind;
 use crate::workload::LoadKind;
 
@@ -46,6 +47,8 @@ pub struct Recorder {
     /// Compare-and-sets that found another value.
     pub conflicts: u64,
     errors: [u64; ErrorKind::ALL.len()],
+    /// What the server has said to the operations that it failed.
+    pub error_texts: ErrorTexts,
     /// Operations of the window that succeeded.
     pub succeeded: u64,
 }
@@ -61,18 +64,24 @@ impl Recorder {
     #[must_use]
     pub fn new() -> Self {
         let kinds = LoadKind::ALL.map(|kind| (kind <= LoadKind::Delete).then(KindRecorder::new));
-        Self { kinds, conflicts: 0, errors: [0; ErrorKind::ALL.len()], succeeded: 0 }
+        Self {
+            kinds,
+            conflicts: 0,
+            errors: [0; ErrorKind::ALL.len()],
+            error_texts: ErrorTexts::default(),
+            succeeded: 0,
+        }
     }
 
     /// The kinds that have latencies.
     pub fn kinds(&self) -> impl Iterator<Item = (LoadKind, &KindRecorder)> {
-        let kinds = LoadKind::ALL.into_iter().filter_map(|kind| Some((kind, self.kinds[kind as usize].as_ref()?)));
+        let kinds = LoadKind::ALL.into_iter().filter_map(|kind| Some((kind, self.kinds[kind.number()].as_ref()?)));
         kinds.filter(|(_, recorder)| !recorder.response.is_empty())
     }
 
     /// The histograms of one kind, which are created when they are first needed.
     pub fn kind_mut(&mut self, kind: LoadKind) -> &mut KindRecorder {
-        self.kinds[kind as usize].get_or_insert_with(KindRecorder::new)
+        self.kinds[kind.number()].get_or_insert_with(KindRecorder::new)
     }
 
     /// Records an operation. The result of a success is its service time. The wait for a failure goes into the response
@@ -134,6 +143,7 @@ impl Recorder {
         for (mine, theirs) in self.errors.iter_mut().zip(other.errors) {
             *mine += theirs;
         }
+        self.error_texts.merge(&other.error_texts);
         self.succeeded += other.succeeded;
         self.conflicts += other.conflicts;
     }

@@ -36,7 +36,8 @@ impl Latencies {
     pub fn add(&mut self, kind: LoadKind, latency_ns: u64, count: u32) {
         let latency_ns = latency_ns.max(1);
         let shift = (u64::BITS - latency_ns.leading_zeros()).saturating_sub(VALUE_BITS);
-        self.counts.push(((kind as u32) << KIND_SHIFT | shift << VALUE_BITS | (latency_ns >> shift) as u32, count));
+        self.counts
+            .push(((kind.number() as u32) << KIND_SHIFT | shift << VALUE_BITS | (latency_ns >> shift) as u32, count));
         if self.counts.len() > 2 * self.compacted + 8_192 {
             self.compact();
         }
@@ -55,7 +56,9 @@ impl Latencies {
     /// The latencies of one kind, or of all.
     pub fn histogram(&self, kind: Option<LoadKind>) -> Histogram<u64> {
         let mut histogram = histogram();
-        for (key, count) in self.counts.iter().filter(|it| kind.is_none_or(|kind| it.0 >> KIND_SHIFT == kind as u32)) {
+        for (key, count) in
+            self.counts.iter().filter(|it| kind.is_none_or(|kind| it.0 >> KIND_SHIFT == kind.number() as u32))
+        {
             let (shift, bits) = ((key % (1 << KIND_SHIFT)) >> VALUE_BITS, key % (1 << VALUE_BITS));
             histogram.record_n(u64::from(bits) << shift, u64::from(*count)).expect("it grows");
         }

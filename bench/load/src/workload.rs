@@ -6,6 +6,7 @@
 //! A value's *mark* is its first eight bytes, by which a read is checked. A *numbered* value has a mark that is unique
 //! to its write, as the linearizability checker and compare-and-sets need; see `values.rs`.
 
+mod commands;
 mod keys;
 mod mix;
 mod values;
@@ -16,6 +17,7 @@ use std::ops::Range;
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
+pub use self::commands::{COMMANDS_MAX, CommandTemplate};
 pub use self::keys::KeyChoice;
 use self::keys::KeyChooser;
 pub use self::mix::Mix;
@@ -24,7 +26,7 @@ pub use self::values::MARK_BYTES;
 use self::values::{ValuePool, scale};
 pub(crate) use self::values::{numbered_mark, write_number};
 use crate::share::Share;
-use crate::targets::operation::{KEY_BYTES, KEY_PREFIX, Operation, OperationKind};
+use crate::targets::operation::{FilledCommand, KEY_BYTES, KEY_PREFIX, Operation, OperationKind};
 
 /// Largest number of keys: what ten digits can name.
 pub const KEYS_MAX: u64 = 10_000_000_000;
@@ -116,6 +118,8 @@ pub struct Workload {
     in_pool: Range<usize>,
     numbered: Vec<u8>,
     second: SecondStep,
+    /// The current operation, if it is a command.
+    pub(crate) command: FilledCommand,
     /// Numbered values made so far, earlier rounds included.
     pub writes: u64,
     /// Inserts made so far.
@@ -171,6 +175,7 @@ impl Workload {
             in_pool: 0..options.value_bytes,
             numbered: Vec::new(),
             second: SecondStep { key, value: Vec::new(), expected: Vec::new() },
+            command: FilledCommand::default(),
             inserts: 0,
             uncertain: BTreeSet::new(),
             turn: 0,
@@ -277,6 +282,11 @@ impl Workload {
                 self.values.numbered(self.planned.mark, &mut self.numbered);
             }
             LoadKind::Put | LoadKind::Insert => self.in_pool = self.values.ordinary(key_number, bits),
+            LoadKind::Command(position) => {
+                let in_pool = self.values.ordinary(key_number, bits);
+                let template = &self.blend.commands[usize::from(position)];
+                template.fill(&self.key, &self.values.pool()[in_pool], &mut self.command);
+            }
             _ => {}
         }
     }
@@ -288,9 +298,11 @@ impl Workload {
             LoadKind::Put | LoadKind::Insert if self.variety.is_numbered => (OperationKind::Put, &self.numbered),
             LoadKind::Put | LoadKind::Insert => (OperationKind::Put, &self.values.pool()[self.in_pool.clone()]),
             LoadKind::Delete => (OperationKind::Delete, &[]),
-            LoadKind::Get | LoadKind::Scan | LoadKind::ReadModifyWrite | LoadKind::CompareAndSet => {
-                (OperationKind::Get, &[])
-            }
+            LoadKind::Get
+            | LoadKind::Scan
+            | LoadKind::ReadModifyWrite
+            | LoadKind::CompareAndSet
+            | LoadKind::Command(_) => (OperationKind::Get, &[]),
         };
         Operation { kind, key: &self.key, value }
     }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use ringraft_load::workload::{LoadKind, MARK_BYTES, Mix};
+use ringraft_load::workload::{COMMANDS_MAX, LoadKind, MARK_BYTES, Mix};
 use thiserror::Error;
 
 use super::{BenchArgs, KeyRange, PreloadWhen, Protocol, TargetName};
@@ -61,7 +61,17 @@ impl BenchArgs {
         }
         let is_redis_port = self.target == TargetName::Ringraft && self.protocol == Protocol::Redis;
         let delay = self.start_at.map(|at| at.duration_since(SystemTime::now()));
+        let speaks_redis = |system: &TargetName| match system {
+            TargetName::Ringraft => self.protocol == Protocol::Redis,
+            TargetName::Etcd => false,
+            TargetName::Redis | TargetName::Valkey => true,
+        };
         let rules = [
+            (self.commands.len() > COMMANDS_MAX, "a mix has at most 16 of --command"),
+            (
+                !self.commands.is_empty() && !self.systems().iter().all(speaks_redis),
+                "--command sends Redis commands, so it needs --protocol redis and cannot measure etcd",
+            ),
             (
                 self.value_size_max.is_some_and(|max| max < self.value_size),
                 "--value-size-max is below --value-size, which by default is 128, or 1000 with --workload",

@@ -55,7 +55,7 @@ pub struct FailCondition {
 pub(crate) fn is_figure(path: &str) -> bool {
     let words: Vec<&str> = path.split('.').map(|word| if word.parse::<usize>().is_ok() { "N" } else { word }).collect();
     let has = |names: &str, name: &str| names.split(' ').any(|known| known == name);
-    let is_kind = |name: &str| LoadKind::ALL.iter().any(|kind| kind.name() == name);
+    let is_kind = |name: &str| LoadKind::BUILT_IN.iter().any(|kind| kind.name() == name);
     match words.strip_prefix(&["rivals", "N"]).unwrap_or(&words) {
         ["latency_us" | "service_us", name] => has(PERCENTILES, name),
         [kind, "latency_us" | "service_us", name] => is_kind(kind) && has(PERCENTILES, name),

@@ -9,11 +9,14 @@ pub(crate) mod ycsb;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use clap::builder::ArgPredicate;
 use clap::{Args, Command, FromArgMatches, ValueEnum};
 use ringraft_load::arrivals::Arrivals;
 use ringraft_load::driver::{LoadSpec, Pacing};
 use ringraft_load::share::Share;
-use ringraft_load::workload::{Blend, KEYS_MAX, KeyChoice, KeyDistribution, LoadKind, Mix, Variety, WorkloadOptions};
+use ringraft_load::workload::{
+    Blend, CommandTemplate, KEYS_MAX, KeyChoice, KeyDistribution, LoadKind, Mix, Variety, WorkloadOptions,
+};
 use ringraft_net::tls::Tls;
 use ringraft_net::wire::Consistency;
 use serde::{Deserialize, Serialize};
@@ -100,40 +103,24 @@ pub(crate) enum KeyRange {
 const EXAMPLES: &str = "Examples:
   ringraft bench
       10,000 puts/s for 30 s against a temporary cluster of three nodes
-  ringraft bench --arrivals poisson
-      the same rate at random times, as from many independent clients
   ringraft bench --closed --clients 256 --duration 15s
       as many puts as 256 clients can make
-  ringraft bench --closed --clients 1 --read-percent 100
-      latency of one linearizable get at a time
-  ringraft bench --closed --clients 1 --operations 300
-      300 puts, one after another
-  ringraft bench --closed --read-percent 100 --read-consistency follower
-      linearizable gets, served by all nodes
   ringraft bench --rate 50000 --distribution zipfian --read-percent 50 --output results
       half of the operations are reads, some keys are hot; files go to the directory results
   ringraft bench --closed --etcd 127.0.0.1:2379,127.0.0.1:2381,127.0.0.1:2383 --redis 127.0.0.1:6379 --repeat 3
       the same load for ringraft, etcd and Redis, which take turns three times
-  ringraft bench --protocol grpc --closed --clients 64 --connections 64 --etcd 127.0.0.1:2379
-      puts over gRPC, compared with etcd; one connection per client
   ringraft bench --endpoints 10.0.0.1:7000,10.0.0.2:7000,10.0.0.3:7000 --json
       measures a running cluster; prints the report as JSON
   ringraft bench --workload a --verify --output results
       YCSB's workload A; checks that the replies are linearizable; results/report.html has the plots
-  ringraft bench --workload workloads/workloadb --duration 30s
-      the load of a workload file of YCSB
+  ringraft bench --command '3 SET session:__key__ __data__ EX 60' --command 'INCR hits:__key__'
+      your own mix of Redis commands, with a histogram for each
   ringraft bench --fail-if 'p99>10ms' --fail-if 'achieved<9900'
       for a CI job: the exit code is 1 if the cluster is too slow
-  ringraft bench merge first second --output both
-      one report of two generators that were given the same --start-at
-  ringraft bench suite --out results
-      six benchmarks: write, read and delete latency, failover, staleness, recovery of a follower
-  ringraft bench --grow --rate 5000
-      what clients notice while nodes join, leave and are replaced
-  ringraft bench --steal 20
-      like the first example, on a simulated busy host that takes 20% of each core away
-  ringraft bench --idle --groups 1000 --duration 20s
-      what 1,000 idle groups cost, and how soon they have leaders after a restart
+
+For the login and the TLS of other systems, there are --etcd-user, --etcd-password, --etcd-cacert, --etcd-cert, --etcd-key \
+and --etcd-insecure, and the same for --redis and --valkey. Other users of the machine see flags, so give a password in \
+ETCDCTL_PASSWORD, REDISCLI_AUTH or VALKEYCLI_AUTH.
 
 Latency is measured from the moment when an operation was due, so a stall shows in every operation that it delayed.
 tools/docs/benchmarking.md explains the figures and their limits.";
@@ -251,8 +238,8 @@ pub struct BenchArgs {
     #[arg(long, value_name = "HOW", default_value = "uniform", help_heading = "Data")]
     pub distribution: KeyDistribution,
 
-    /// Share of gets; the rest are puts
-    #[arg(long, value_name = "PERCENT", default_value_t = 0, help_heading = "Data",
+    /// Share of gets; the rest are puts. With --verify the default is 50
+    #[arg(long, value_name = "PERCENT", default_value_t = 0, default_value_if("verify", "true", "50"), help_heading = "Data",
           value_parser = clap::value_parser!(u8).range(0..=100))]
     pub read_percent: u8,
 
@@ -279,12 +266,18 @@ pub struct BenchArgs {
           conflicts_with_all = ["read_percent", "deletes", "distribution"])]
     pub workload: Option<Mix>,
 
+    /// A Redis command of your own mix, after its weight: '3 INCR count:__key__'. __key__ stands for a key, and __data__ for
+    /// a value. Give it once for each command
+    #[arg(long = "command", value_name = "'[WEIGHT] COMMAND'", help_heading = "Data",
+          conflicts_with_all = ["read_percent", "deletes", "workload", "verify"])]
+    pub commands: Vec<CommandTemplate>,
+
     /// Give values every size from --value-size up to this one, equally often
     #[arg(long, value_name = "BYTES", help_heading = "Data", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     pub value_size_max: Option<u32>,
 
     /// Whether generators that load one running system have keys of their own, or share them [default: own if they are
-    /// deleted afterwards, and with --start-at if --verify or --deletes needs that; otherwise shared]
+    /// deleted afterwards, and with --start-at if the load verifies, deletes or inserts; otherwise shared]
     #[arg(long, value_name = "WHOSE", help_heading = "Data")]
     pub(crate) key_range: Option<KeyRange>,
 
@@ -292,9 +285,14 @@ pub struct BenchArgs {
     #[arg(long, value_name = "SYSTEM", default_value = "ringraft", help_heading = "Systems")]
     pub target: TargetName,
 
-    /// The protocol to use with ringraft. For http, followers must pass writes on to the leader, so http_proxy must not
-    /// be off
-    #[arg(long, value_name = "PROTOCOL", default_value = "native", help_heading = "Systems")]
+    /// The protocol to use with ringraft; with --command it is redis. For http, the setting http_proxy must not be off
+    #[arg(
+        long,
+        value_name = "PROTOCOL",
+        default_value = "native",
+        default_value_if("commands", ArgPredicate::IsPresent, "redis"),
+        help_heading = "Systems"
+    )]
     pub protocol: Protocol,
 
     /// Measure this running ringraft cluster instead of a temporary one; give its addresses for the chosen protocol
@@ -411,8 +409,15 @@ impl BenchArgs {
         self.verify || (self.deletes && self.preloads())
     }
 
-    /// The operations of `--workload`.
+    /// The operations of `--workload` or `--command`.
     pub(crate) fn blend(&self) -> Option<Blend> {
+        if !self.commands.is_empty() {
+            let is_even = self.distribution == KeyDistribution::Uniform;
+            return Some(Blend::of_commands(
+                &self.commands,
+                if is_even { KeyChoice::Uniform } else { KeyChoice::Zipfian },
+            ));
+        }
         self.workload?.blend().or_else(|| self.of_file.clone())
     }
 

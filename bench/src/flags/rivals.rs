@@ -246,7 +246,7 @@ impl Credentials {
 
         let login = self.login(system)?;
         let database = addresses.first().map_or(0, |address| address.database);
-        Ok(Access { names: Some(names), login, tls, database })
+        Ok(Access { names: Some(names), login, authorization: None, tls, database })
     }
 
     /// The scheme decides. Without one, a flag for TLS does.
@@ -322,7 +322,10 @@ fn argument(system: TargetName, names: RivalNames, setting: &str) -> Arg {
 
 impl Args for RivalArgs {
     fn augment_args(command: Command) -> Command {
-        let of_rival = |(system, names)| SETTINGS.map(|setting| argument(system, names, setting));
+        // The help names these 18 flags in one sentence.
+        let of_rival = |(system, names)| {
+            SETTINGS.map(|setting| argument(system, names, setting).hide_long_help(true).hide_short_help(true))
+        };
         command.args(RIVALS.into_iter().flat_map(of_rival))
     }
 

@@ -33,7 +33,7 @@ pub enum BenchError {
         /// Failed puts.
         failures: usize,
         /// Why the first failed.
-        first: &'static str,
+        first: String,
     },
     /// The cluster's disk cannot be probed.
     #[error("cannot flush a file of our own beside the cluster's: {0}")]

@@ -2,6 +2,8 @@
 
 use ringraft_load::figures::{count, time};
 use ringraft_load::recorder::Recorder;
+use ringraft_load::targets::error_texts::by_frequency;
+use ringraft_load::targets::operation::ErrorKind;
 use ringraft_load::team::GeneratorReport;
 use ringraft_load::workload::LoadKind;
 
@@ -22,8 +24,12 @@ impl SystemReport {
         self.scan = kind_report(total, LoadKind::Scan);
         self.read_modify_write = kind_report(total, LoadKind::ReadModifyWrite);
         self.compare_and_set = kind_report(total, LoadKind::CompareAndSet);
+        for (position, command) in (0..=u8::MAX).zip(&mut self.commands) {
+            command.latencies = kind_report(total, LoadKind::Command(position));
+        }
         self.conflicts = self.compare_and_set.map(|_| total.conflicts);
         self.error_rate = self.errors as f64 / self.operations.max(1) as f64;
+        self.refused = self.refusal_line();
         self.generator.limit = self.generator_limit();
 
         // Half of all runs with random arrivals are offered less than the rate that they ask for.
@@ -54,6 +60,9 @@ impl SystemReport {
 
     /// The operations and keys in words, such as `workload c (100% get, zipfian keys)`.
     pub(crate) fn load_in_words(&self, run: &RunFacts) -> String {
+        if let (None, Some(commands)) = (self.workload, &self.mix) {
+            return commands.clone();
+        }
         let Some(mix) = self.workload else {
             let operations = if run.deletes { "deletes".to_owned() } else { format!("{}% gets", run.read_percent) };
             return format!("{operations}, {:?} keys", run.distribution).to_lowercase();
@@ -66,7 +75,33 @@ impl SystemReport {
     pub(crate) fn kinds(&self) -> Vec<(LoadKind, KindReport)> {
         let Self { put, get, delete, insert, scan, read_modify_write, compare_and_set, .. } = *self;
         let all = [put, get, delete, insert, scan, read_modify_write, compare_and_set];
+        let all = all.into_iter().chain(self.commands.iter().map(|command| command.latencies));
         LoadKind::ALL.into_iter().zip(all).filter_map(|(kind, report)| Some((kind, report?))).collect()
+    }
+
+    /// What a table or a plot calls a kind of operation.
+    pub(crate) fn label(&self, kind: LoadKind) -> &str {
+        match kind {
+            LoadKind::Command(position) if let Some(it) = self.commands.get(usize::from(position)) => &it.command,
+            _ => kind.name(),
+        }
+    }
+
+    /// The operations that the server has refused for what they are, and not for their rate.
+    pub(crate) fn refusals(&self) -> u64 {
+        let kinds = ErrorKind::ALL.into_iter().filter(|kind| kind.is_refusal());
+        kinds.filter_map(|kind| self.errors_by_kind.get(kind.name())).fold(0, |sum, count| sum.saturating_add(*count))
+    }
+
+    /// Says that the server has refused operations and why, if those are most of its errors.
+    fn refusal_line(&self) -> Option<String> {
+        if self.refusals() <= self.errors / 2 {
+            return None;
+        }
+
+        let (refused, all) = (count(self.refusals() as f64), count(self.operations as f64));
+        let reason = by_frequency(&self.error_texts).first().map(|(text, _)| format!(": {text}")).unwrap_or_default();
+        Some(format!("{} refused {refused} of {all} operations{reason}", self.target.name()))
     }
 
     /// The rate of an open loop, in operations per second.
@@ -76,8 +111,8 @@ impl SystemReport {
 
     /// Whether the system answered clearly fewer operations than an open loop asked for.
     pub(crate) fn is_behind(&self) -> bool {
-        // The answer to the last operation may come after the window.
-        let answered = self.achieved_ops_s + 1.0 / self.duration_s;
+        // A refusal is an answer too. The answer to the last operation may come after the window.
+        let answered = self.achieved_ops_s + (self.refusals() as f64 + 1.0) / self.duration_s;
 
         // Random arrivals may have brought fewer operations than were asked for.
         let due = self.asked_rate().min(self.drawn_ops_s.unwrap_or(f64::INFINITY));
@@ -87,6 +122,10 @@ impl SystemReport {
     /// Whether the system did what was asked of it, and one line that says so. The p99 is judged only at the default
     /// rate.
     pub(crate) fn goal(&self) -> (bool, String) {
+        if let Some(line) = &self.refused {
+            return (false, line.clone());
+        }
+
         let (name, rate, p99) = (self.target.name(), count(self.achieved_ops_s), time(self.latency_us.p99));
         let errors = (self.errors > 0).then(|| format!("{} errors", count(self.errors as f64)));
         if self.mode != "open" {

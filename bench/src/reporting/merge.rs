@@ -293,6 +293,10 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
         sum.connections += system.connections;
         sum.duration_s = sum.duration_s.max(system.duration_s);
         system.errors_by_kind.iter().for_each(|(kind, count)| *sum.errors_by_kind.entry(kind).or_default() += count);
+        for (text, count) in &system.error_texts {
+            let total = sum.error_texts.entry(text.clone()).or_default();
+            *total = total.saturating_add(*count);
+        }
         let new: Vec<String> = system.warnings.iter().filter(|new| !sum.warnings.contains(new)).cloned().collect();
         sum.warnings.extend(new);
     }

@@ -100,7 +100,7 @@ fn over_time(systems: &[Plotted<'_>], title: &str, y: &str, lines: Vec<Line>) ->
 pub(super) fn by_percentile(systems: &[Plotted<'_>]) -> Chart {
     let lines = systems.iter().flat_map(|plotted| {
         plotted.total.kinds().enumerate().map(|(dash, (kind, recorder))| {
-            plotted.line(kind.name(), dash, Line::by_percentile("", 0, &recorder.response).points)
+            plotted.line(plotted.system.label(kind), dash, Line::by_percentile("", 0, &recorder.response).points)
         })
     });
     Chart::by_percentile(lines.collect())

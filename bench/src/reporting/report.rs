@@ -57,6 +57,16 @@ pub struct KindReport {
     pub service_us: LatencyPercentiles,
 }
 
+/// One command of the user's own mix.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct CommandReport {
+    /// As the user has written it, without its weight.
+    pub(crate) command: String,
+    /// `None` if it has no latencies, because it was never sent or always refused.
+    #[serde(flatten)]
+    pub(crate) latencies: Option<KindReport>,
+}
+
 /// One round of one system.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RoundReport {
@@ -106,6 +116,9 @@ pub struct SystemReport {
     /// Failed operations by kind of error.
     #[serde(deserialize_with = "read_counts")]
     pub errors_by_kind: BTreeMap<Word, u64>,
+    /// What the server has said in its errors, and how often.
+    #[serde(default)]
+    pub error_texts: BTreeMap<String, u64>,
     /// Latency from the intended start, as a user sees it.
     pub latency_us: LatencyPercentiles,
     /// Latency from the send: the system's service time.
@@ -183,6 +196,9 @@ pub struct SystemReport {
     pub(crate) scan: Option<KindReport>,
     pub(crate) read_modify_write: Option<KindReport>,
     pub(crate) compare_and_set: Option<KindReport>,
+    /// The commands of `--command`, in their order.
+    #[serde(default)]
+    pub(crate) commands: Vec<CommandReport>,
     /// Compare-and-sets that found another value. They are no errors.
     pub(crate) conflicts: Option<u64>,
     pub(crate) generator: GeneratorReport,
@@ -191,6 +207,8 @@ pub struct SystemReport {
     pub(crate) verification: Option<Verification>,
     /// Whether the system reached the goal of the default run, regardless of the requested rate.
     pub(crate) goal_reached: bool,
+    /// Says that the server has refused operations, and why, if those are most of its errors.
+    pub(crate) refused: Option<String>,
     /// What happened, the most important first; empty for a calm run.
     #[serde(default)]
     pub(crate) verdict: Vec<String>,
@@ -449,6 +467,7 @@ pub(crate) fn of_system(
         operations: total.operations(),
         errors: total.errors(),
         errors_by_kind: total.errors_by_kind(),
+        error_texts: if total.errors() > 0 { total.error_texts.counts().clone() } else { BTreeMap::new() },
         latency_us,
         service_us: LatencyPercentiles::of(&total.service()),
         put: kind_report(total, LoadKind::Put),
@@ -480,6 +499,7 @@ pub(crate) fn of_system(
         rounds: rounds.iter().map(round_report).collect(),
         workload: args.workload,
         mix: args.blend().map(|blend| blend.description()),
+        commands: args.commands.iter().map(|it| CommandReport { command: it.text.clone(), latencies: None }).collect(),
         asked_ops_s: (!args.closed).then_some(args.rate),
         arrivals: (!args.closed).then_some(args.arrivals),
         value_bytes_max: args.value_bytes_max(),
@@ -503,6 +523,10 @@ fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {
     }
 }
 
+pub(super) fn is_generator_limit(first: &SystemReport, rival: &SystemReport) -> bool {
+    [first, rival].iter().any(|system| system.generator.limit.is_some())
+}
+
 /// Compares `first` with `rival`: the median of the ratios of adjacent rounds.
 #[must_use]
 pub(crate) fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
@@ -511,11 +535,14 @@ pub(crate) fn ratio(first: &SystemReport, rival: &SystemReport) -> Ratio {
         let ratios = pairs.filter_map(|(ours, theirs)| Some((read(ours)?, read(theirs)?)));
         MedianRatio::of(ratios, 0.0).map(|median| rounded(median.ratio))
     };
+
+    // Rates and latencies may describe the generator. The servers' CPU time is theirs in any case.
+    let describes_systems = !is_generator_limit(first, rival);
     Ratio {
         rival: rival.target,
-        achieved: median_of(&|round| Some(round.achieved_ops_s)),
-        p50: median_of(&|round| Some(round.p50_us)),
-        p99: median_of(&|round| Some(round.p99_us)),
+        achieved: median_of(&|round| Some(round.achieved_ops_s)).filter(|_| describes_systems),
+        p50: median_of(&|round| Some(round.p50_us)).filter(|_| describes_systems),
+        p99: median_of(&|round| Some(round.p99_us)).filter(|_| describes_systems),
         server_cpu: median_of(&|round| round.server_cpu_us_per_op),
     }
 }

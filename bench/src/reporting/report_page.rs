@@ -68,8 +68,7 @@ fn summary_section(report: &BenchReport, met: &[String]) -> Vec<Block> {
     let mut blocks = vec![Block::Note(table::head(report)), Block::Tiles(headline_tiles(first))];
 
     for (rival, ratio) in report.rivals.iter().zip(&report.ratios) {
-        let ratio = table::shown_ratio(ratio, table::is_generator_limit(first, rival));
-        blocks.push(Block::Tiles(ratio_tiles(first, rival, &ratio)));
+        blocks.push(Block::Tiles(ratio_tiles(first, rival, ratio)));
     }
 
     blocks.extend(verdicts(report, met));

@@ -55,6 +55,9 @@ const COARSE_S: f64 = 5.0;
 /// In a closed loop all operations queue, so the p99 counts as a tail only above this multiple of the median.
 const TAIL_RATIO: f64 = 3.0;
 
+/// Other programs are mentioned if they kept the machine busy for this part of the run.
+const BUSY_PART_MIN: f64 = 0.5;
+
 /// The measurements of one system from which its story is written.
 pub(super) struct Evidence<'a> {
     pub(super) system: &'a SystemReport,
@@ -115,7 +118,27 @@ impl Evidence<'_> {
         if self.has_tail() {
             self.tell_of_tail(self.is_tail_from(&stalls), &mut story);
         }
+        story.sentences.extend(self.busy_machine_sentence());
         story
+    }
+
+    /// Says that other programs kept the machine busy during a slow run. What lasts for a whole run cannot be proved to be
+    /// the cause (`causes.rs`), but the reader must know it.
+    fn busy_machine_sentence(&self) -> Option<String> {
+        let is_slow = self.system.latency_us.p99 > GOAL_P99_US || self.system.is_behind();
+        let busy = || self.events(EventKind::OtherPrograms);
+
+        let busy_s: f64 = busy().map(|event| event.length_s).sum();
+        let percent = busy().map(|event| event.percent.unwrap_or(0.0) * event.length_s).sum::<f64>() / busy_s;
+        let is_for_long = busy_s >= BUSY_PART_MIN * self.system.duration_s;
+
+        (is_slow && is_for_long && busy_s > 0.0).then(|| {
+            let run_s = self.system.duration_s;
+            format!(
+                "other programs took {percent:.0}% of the processor time for {:.1} s of the {run_s:.1} s",
+                busy_s.min(run_s)
+            )
+        })
     }
 
     fn events(&self, kind: EventKind) -> impl Iterator<Item = &RunEvent> {
@@ -169,7 +192,9 @@ impl Evidence<'_> {
 
     /// The periods in which all operations failed. These can be stalls even if a short timeout kept each wait short.
     fn failing_periods(&self) -> impl Iterator<Item = Range<f64>> {
-        let series_without_success = self.intervals.split(|interval| interval.slice.achieved > 0);
+        // A server that refuses at once does not stall.
+        let intervals = if self.system.refused.is_some() { &[] } else { self.intervals };
+        let series_without_success = intervals.split(|interval| interval.slice.achieved > 0);
 
         series_without_success.filter_map(|series| {
             // A period needs errors in at least two intervals.

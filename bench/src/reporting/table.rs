@@ -8,12 +8,16 @@ use ringraft_load::arrivals::Arrivals;
 use ringraft_load::figures::{LatencyPercentiles, count, time};
 use ringraft_load::nodes::{EventKind, NODE_SLACK_S, RunEvent};
 use ringraft_load::steps;
+use ringraft_load::targets::error_texts::by_frequency;
 use ringraft_page::{Grid, printable};
 
-use crate::reporting::report::{BenchReport, NodeReport, Ratio, SystemReport};
+use crate::reporting::report::{BenchReport, NodeReport, SystemReport, is_generator_limit};
 
 /// More events than this are only counted.
 const EVENTS_SHOWN_MAX: usize = 6;
+
+/// The most texts of errors that are shown.
+const TEXTS_SHOWN_MAX: usize = 3;
 
 /// What to do instead when a system cannot keep up with an open loop.
 const BEHIND_ADVICE: &str = "at a rate beyond the system, latency is mostly queueing. Measure its highest rate with --closed, \
@@ -55,21 +59,11 @@ pub(crate) fn verification(report: &BenchReport) -> Vec<String> {
     violations.chain(verified().map(|it| it.1.verdict(it.0))).collect()
 }
 
-pub(super) fn is_generator_limit(first: &SystemReport, rival: &SystemReport) -> bool {
-    [first, rival].iter().any(|system| system.generator.limit.is_some())
-}
-
-/// If the generator was the limit, rates and latencies describe it, so only the servers' CPU time is compared.
-pub(super) fn shown_ratio(ratio: &Ratio, is_limited: bool) -> Ratio {
-    if is_limited { Ratio { achieved: None, p50: None, p99: None, ..ratio.clone() } } else { ratio.clone() }
-}
-
 /// The ratios to the rivals and to the floor.
 pub(crate) fn comparisons(report: &BenchReport) -> Vec<String> {
     let mut text = String::new();
     for (ratio, rival) in report.ratios.iter().zip(&report.rivals) {
         let is_limited = is_generator_limit(&report.system, rival);
-        let ratio = shown_ratio(ratio, is_limited);
         let part = |name: &str, value: Option<f64>| value.map_or(String::new(), |v| format!("  {name} {v:.2}x"));
         let _ = writeln!(
             text,
@@ -201,7 +195,7 @@ fn result_rows(columns: &[Column<'_>]) -> Vec<Vec<String>> {
     let kinds: BTreeSet<_> = systems().flat_map(SystemReport::kinds).map(|kind| kind.0).collect();
     if kinds.len() > 1 {
         for kind in kinds {
-            rows.push(row(&format!("{} latency p50 / p99", kind.name()), columns, |system| {
+            rows.push(row(&format!("{} latency p50 / p99", columns[0].1.label(kind)), columns, |system| {
                 let found = system.kinds().into_iter().find(|found| found.0 == kind);
                 found.map_or(none(), |found| pair(&found.1.latency_us))
             }));
@@ -223,6 +217,8 @@ pub(crate) fn notes(system: &SystemReport) -> Vec<String> {
             .push(system.settings.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", "));
     }
     notes.extend(system.errors_by_kind.iter().map(|(kind, number)| format!("error {kind}: {}", count(*number as f64))));
+    let texts = by_frequency(&system.error_texts).into_iter().take(TEXTS_SHOWN_MAX);
+    notes.extend(texts.map(|(text, number)| format!("{} x {text}", count(number as f64))));
     if let Some(nodes @ [_, _, ..]) = system.per_node.as_deref() {
         notes.push(format!("per op, {}", nodes.iter().map(node).collect::<Vec<_>>().join("; ")));
     }

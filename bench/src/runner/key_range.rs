@@ -59,7 +59,10 @@ impl Arguments {
     /// Sets the first key of a load on a running system. Call it after [`prepare`](Self::prepare).
     pub fn place_keys(&mut self, random: &mut impl Rng) {
         let is_one_of_several = self.start_at.is_some();
-        let usual = if is_one_of_several && self.needs_own_keys() { KeyRange::Own } else { KeyRange::Shared };
+
+        // Generators with the same keys would insert the same new ones, so most inserts would add no key.
+        let wants_own_keys = self.needs_own_keys() || self.inserts();
+        let usual = if is_one_of_several && wants_own_keys { KeyRange::Own } else { KeyRange::Shared };
 
         self.bench.first_key = if self.deletes_its_keys() {
             self.random_first_key(random)
@@ -111,6 +114,7 @@ mod tests {
             ("TOGETHER --verify --keys 10000000", 64),
             ("TOGETHER --verify --keys 10000000 --keep-keys", 512),
             ("TOGETHER --verify --protocol http", 8),
+            ("TOGETHER --workload d --protocol http", 8),
             ("TOGETHER --verify --target redis --redis a:2", 8),
             ("TOGETHER --deletes --keys 100000000 --protocol redis", 64),
             ("--key-range own --keys 150000000 --protocol grpc", 64),

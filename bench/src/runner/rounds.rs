@@ -46,6 +46,7 @@ use ringraft_load::share::Share;
 use ringraft_load::steps::{self, Tracer};
 use ringraft_load::targets::access::Access;
 use ringraft_load::targets::connect::{ConnectOptions, TargetKind, connect};
+use ringraft_load::targets::error_texts::{ErrorTexts, by_frequency};
 use ringraft_load::targets::{TargetError, TargetFacts};
 use ringraft_load::team::{GeneratorReport, TeamLoad, Worker, on_threads};
 use ringraft_load::timeline::{INTERVALS_MAX, Timeline, placed_stalls};
@@ -325,7 +326,7 @@ impl<'a> SystemRounds<'a> {
 
         let system = self.name.name();
         let is_shown = self.shows_progress();
-        let parts = on_threads(workers, |worker| {
+        let parts = on_threads(&mut *workers, |worker| {
             let mut observer = self.progress_observer("preload", is_shown, worker.share);
             worker.preload(clock, load, &mut observer, stop)
         });
@@ -334,7 +335,13 @@ impl<'a> SystemRounds<'a> {
         if let Some(first) = parts.iter().find_map(|part| part.failures.first()) {
             let written = parts.iter().map(|part| part.written).sum();
             let failures = parts.iter().map(|part| part.failures.len()).sum();
-            return Err(BenchError::Preload { system, written, failures, first: first.name() });
+
+            let mut texts = ErrorTexts::default();
+            for worker in workers {
+                texts.merge(&worker.target.take_error_texts());
+            }
+            let said = by_frequency(texts.counts()).first().map(|(text, _)| format!(": {text}")).unwrap_or_default();
+            return Err(BenchError::Preload { system, written, failures, first: format!("{}{said}", first.name()) });
         }
         Ok(())
     }

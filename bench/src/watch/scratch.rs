@@ -2,16 +2,47 @@
 //!
 //! Invariant: measured writes only overwrite existing blocks, as the WAL does, so they change no metadata.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rustix::fs::OFlags;
 
 /// Bytes of one write.
 pub const BLOCK_BYTES: usize = 4096;
+
+/// How the name of each file begins. The id of its process follows.
+const PREFIX: &str = ".ringraft-probe-";
+
+/// Removes the files of processes that were killed.
+fn remove_leftovers(dir: &Path) {
+    for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
+        let name = entry.file_name();
+        let owner = name.to_str().and_then(|name| name.strip_prefix(PREFIX)?.split_once('-')?.0.parse::<u32>().ok());
+        if owner.is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists()) {
+            _ = std::fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// The files of this process that exist.
+fn existing() -> MutexGuard<'static, BTreeSet<PathBuf>> {
+    static EXISTING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+    EXISTING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Removes all files, and calls `end` to end the process. No other thread can create one meanwhile.
+pub fn remove_all_and(end: impl FnOnce()) {
+    let existing = existing();
+    for path in existing.iter() {
+        _ = std::fs::remove_file(path);
+    }
+    end();
+}
 
 /// A prewritten, synced file that is deleted on drop.
 #[derive(Debug)]
@@ -31,9 +62,13 @@ impl Scratch {
     /// # Errors
     /// The directory is not writable, or does not support these flags.
     pub fn create(dir: &Path, name: &str, flags: OFlags, blocks: u64) -> io::Result<Self> {
-        let path = dir.join(format!(".ringraft-probe-{}-{name}", std::process::id()));
-        let mut plain =
-            File::create(&path).map_err(|error| said(&format!("cannot create {}", path.display()), &error))?;
+        remove_leftovers(dir);
+        let path = dir.join(format!("{PREFIX}{}-{name}", std::process::id()));
+        let mut plain = {
+            let mut existing = existing();
+            existing.insert(path.clone());
+            File::create(&path).map_err(|error| said(&format!("cannot create {}", path.display()), &error))?
+        };
         let mut scratch = Self { file: plain.try_clone()?, path, blocks, block: AlignedBlock::new(5) };
         let zeros = vec![0; BLOCK_BYTES];
         for _ in 0..blocks {
@@ -79,6 +114,7 @@ impl Scratch {
 impl Drop for Scratch {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(&self.path);
+        existing().remove(&self.path);
     }
 }
 

@@ -58,6 +58,7 @@ impl Lab {
             parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
             let issuer = CertifiedIssuer::self_signed(parameters, KeyPair::generate().expect("a key")).expect("signed");
             write(format!("{authority}.crt"), issuer.pem());
+            write(format!("{authority}.key"), issuer.key().serialize_pem());
 
             for name in names {
                 let key = KeyPair::generate().expect("a key");
@@ -225,6 +226,19 @@ fn redis_with_tls_checks_both_certificates() {
             "--redis-cert",
         );
     }
+}
+
+#[test]
+#[ignore = "needs redis-server"]
+fn a_self_signed_certificate_counts_if_it_is_the_one_that_the_user_trusts() {
+    let (_place, mut lab, port) = (place(), Lab::new(), ports::free_run(1).expect("ports"));
+    let tls = "--tls-cert-file ca.crt --tls-key-file ca.key --tls-auth-clients no";
+    lab.start(&format!("{REDIS} --port 0 --tls-port {port} {tls}"), port);
+
+    let redis = format!("--target redis --redis localhost:{port}");
+    lab.measure("", &format!("{redis} --redis-cacert ca.crt"));
+    lab.assert_refused(&format!("{redis} --redis-cacert other-ca.crt"), "give that certificate with --redis-cacert");
+    lab.assert_refused(&format!("--target redis --redis 127.0.0.1:{port} --redis-cacert ca.crt"), "not valid for name");
 }
 
 #[test]

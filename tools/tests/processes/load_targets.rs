@@ -98,7 +98,7 @@ fn ringraft_swaps_and_scans_over_all_groups() {
     Probe { target: target.expect("native"), clock }.check(0);
     let target = RingraftGrpcTarget::connect(RingraftApi { consistency: Linearizable }, &gateways, 2, TIMEOUT, clock);
     Probe { target: target.expect("gRPC"), clock }.check(1_000);
-    let target = RingraftHttpTarget::connect(&gateways, 2, Linearizable, clock);
+    let target = RingraftHttpTarget::connect(&gateways, &Tls::default(), 2, Linearizable, clock);
     Probe { target: target.expect("HTTP"), clock }.check(2_000);
 }
 
@@ -119,7 +119,7 @@ fn a_native_client_that_hears_nothing_still_meets_its_deadline() {
 #[test]
 fn ringraft_swaps_as_redis() {
     let (cluster, clock) = (TestCluster::start(&shape(1)), MonotonicClock::start());
-    let target = RedisTarget::connect_to_leader(&cluster.file().endpoints(), 2, clock);
+    let target = RedisTarget::connect_to_leader(&cluster.file().endpoints(), &Tls::default(), 2, clock);
     Probe { target: target.expect("RESP"), clock }.check_swaps(&key(0));
 }
 

@@ -154,6 +154,29 @@ fn doctor_looks_where_the_log_would_be() {
 }
 
 #[test]
+fn an_interrupted_doctor_leaves_no_file_and_removes_those_of_a_killed_one() {
+    let (_place, directory) = (place(), temp_dir());
+    let names =
+        || -> Vec<_> { directory.path().read_dir().expect("it exists").flatten().map(|it| it.file_name()).collect() };
+
+    // No process has this id: the kernel's limit is 2^22.
+    let leftover = ".ringraft-probe-4194305-flush";
+    fs::write(directory.path().join(leftover), "").expect("a file");
+
+    let mut command = Command::new(binary());
+    let mut doctor =
+        command.arg("doctor").arg("--data-dir").arg(directory.path()).stdout(Stdio::null()).spawn().expect("it runs");
+    let own = format!(".ringraft-probe-{}-", doctor.id());
+    let has_probe = || names().iter().any(|name| name.to_string_lossy().starts_with(&own)).then_some(());
+    eventually(START_TIMEOUT, has_probe).expect("a probe");
+
+    let pid = rustix::process::Pid::from_child(&doctor);
+    rustix::process::kill_process(pid, rustix::process::Signal::TERM).expect("it runs");
+    assert_eq!(doctor.wait().expect("it ends").code(), None);
+    assert_eq!(names(), [""; 0]);
+}
+
+#[test]
 #[ignore = "needs two cores"]
 fn a_mask_of_cores_is_no_limit_for_pinned_shards() {
     let (_place, directory) = (place(), temp_dir());

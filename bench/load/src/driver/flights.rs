@@ -170,6 +170,7 @@ impl Flights {
             let tag = tag_of(number as usize, slot);
             let submitted = match planned.kind {
                 LoadKind::Scan => target.scan(&operation, planned.scan_keys, tag, now_ns),
+                LoadKind::Command(_) => target.command(&workload.command, tag),
                 _ => target.submit(&operation, tag, now_ns),
             };
             if submitted.is_ok() {

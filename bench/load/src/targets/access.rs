@@ -1,8 +1,10 @@
-//! What a rival may demand of its clients: a login and TLS.
+//! What a system may demand of its clients: a login or a token, and TLS.
 //!
 //! Invariant: a user's name and password exist only as a [`Secret`], which cannot be printed.
 
 use std::{fmt, io};
+
+use ringraft_net::tls::Tls;
 
 use super::tls::{self, TlsClient};
 
@@ -55,6 +57,8 @@ pub struct Access {
     pub names: Option<RivalNames>,
     /// `None` if the generator does not log in.
     pub login: Option<Login>,
+    /// The value of the header `authorization`, for ringraft over HTTP and gRPC.
+    pub authorization: Option<Secret>,
     /// `None` for plain TCP.
     pub tls: Option<TlsClient>,
     /// The database of Redis.
@@ -62,6 +66,24 @@ pub struct Access {
 }
 
 impl Access {
+    /// For a gateway of ringraft, with the user's credentials.
+    pub(super) fn of_gateway(tls: &Tls) -> Self {
+        let Some((config, name, token)) = tls.client_parts() else { return Self::default() };
+        let authorization = token.and_then(|token| Secret::new(format!("Bearer {}", token.secret())));
+        Self {
+            authorization,
+            tls: Some(TlsClient::of_ringraft(config, name).announcing(b"http/1.1")),
+            ..Self::default()
+        }
+    }
+
+    /// For ringraft as a Redis Cluster, which takes a token as the password.
+    pub(super) fn of_redis_port(tls: &Tls) -> Self {
+        let Some((config, name, token)) = tls.client_parts() else { return Self::default() };
+        let login = token.and_then(|token| Secret::new(token.secret())).map(|password| Login { user: None, password });
+        Self { login, tls: Some(TlsClient::of_ringraft(config, name)), ..Self::default() }
+    }
+
     /// Says why a new connection has failed, and what the user can do about it.
     pub(super) fn explained(&self, error: &io::Error) -> String {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, TimedOut, UnexpectedEof};
@@ -97,10 +119,10 @@ impl Access {
 
     /// The message for a login that the server has refused.
     pub(super) fn wrong_login(&self) -> String {
-        let mut message = String::from("the server refuses the user or the password");
-        if let Some(RivalNames { flag, password_variable, .. }) = self.names {
-            message += &format!(": check --{flag}-user, --{flag}-password, the address and {password_variable}");
-        }
-        message
+        let Some(RivalNames { flag, password_variable, .. }) = self.names else {
+            return String::from("the node refuses the token of --credentials: it may have expired or been revoked");
+        };
+        let advice = format!("check --{flag}-user, --{flag}-password, the address and {password_variable}");
+        format!("the server refuses the user or the password: {advice}")
     }
 }

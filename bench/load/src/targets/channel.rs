@@ -25,7 +25,7 @@ use h2::{Reason, RecvStream};
 use prost::Message;
 use tokio::sync::{Notify, OwnedSemaphorePermit, RwLock};
 use tonic::codegen::Bytes;
-use tonic::codegen::http::header::{CONTENT_TYPE, TE};
+use tonic::codegen::http::header::{AUTHORIZATION, CONTENT_TYPE, TE};
 use tonic::codegen::http::{HeaderName, HeaderValue, Method, Request, Response};
 use tonic::{Code, Status};
 
@@ -71,6 +71,7 @@ struct SharedLinks {
     connected: Arc<Notify>,
     login: Option<Login>,
     token: RwLock<Option<HeaderValue>>,
+    authorization: Option<HeaderValue>,
 }
 
 /// The body of a request, which gives its part of the bound back when it is dropped.
@@ -98,7 +99,9 @@ impl Channel {
             links.push(link.map_err(|error| TargetError::Connect { address, reason: access.explained(&error) })?);
         }
 
-        let shared = SharedLinks { links, connected, login: access.login.clone(), token: RwLock::default() };
+        let authorization = access.authorization.as_ref().and_then(|it| HeaderValue::from_bytes(it.exposed()).ok());
+        let login = access.login.clone();
+        let shared = SharedLinks { links, connected, login, token: RwLock::default(), authorization };
         Ok(Self { shared: Arc::new(shared), own: 0, reserved: None })
     }
 
@@ -140,7 +143,9 @@ impl Channel {
         let mut pause = REFUSAL_PAUSE_MIN;
         loop {
             let (link, sender) = self.connection().await;
-            if let Some(response) = send(sender, head(link.origin(), path, token), body) {
+            if let Some(response) =
+                send(sender, head(link.origin(), path, token, self.shared.authorization.as_ref()), body)
+            {
                 match response.await {
                     Ok(response) => {
                         link.note_answer();
@@ -191,7 +196,12 @@ pub(super) async fn unary<A: Message + Default>(
     channel.call(path, &body, None).await
 }
 
-fn head(origin: &Origin, path: &'static str, token: Option<&HeaderValue>) -> Request<()> {
+fn head(
+    origin: &Origin,
+    path: &'static str,
+    token: Option<&HeaderValue>,
+    authorization: Option<&HeaderValue>,
+) -> Request<()> {
     let mut request = Request::new(());
     *request.method_mut() = Method::POST;
     *request.uri_mut() = origin.uri(path);
@@ -201,6 +211,9 @@ fn head(origin: &Origin, path: &'static str, token: Option<&HeaderValue>) -> Req
     headers.insert(TE, const { HeaderValue::from_static("trailers") });
     if let Some(token) = token {
         headers.insert(TOKEN, token.clone());
+    }
+    if let Some(authorization) = authorization {
+        headers.insert(AUTHORIZATION, authorization.clone());
     }
     request
 }

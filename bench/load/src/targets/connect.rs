@@ -64,6 +64,7 @@ pub struct ConnectOptions<'a> {
 /// Opens the connections.
 pub fn connect(kind: TargetKind, options: &ConnectOptions<'_>) -> Result<Box<dyn LoadTarget + Send>, TargetError> {
     let ConnectOptions { endpoints, access, tls, connections, consistency, timeout, clock } = *options;
+    let http = |connections| RingraftHttpTarget::connect(endpoints, tls, connections, consistency, clock);
 
     Ok(match kind {
         TargetKind::Etcd => {
@@ -81,16 +82,14 @@ pub fn connect(kind: TargetKind, options: &ConnectOptions<'_>) -> Result<Box<dyn
         TargetKind::RingraftNative => {
             Box::new(RingraftTarget::connect(endpoints, connections, consistency, timeout, tls, clock)?)
         }
-        TargetKind::RingraftHttp => Box::new(RingraftHttpTarget::connect(endpoints, connections, consistency, clock)?),
-        TargetKind::RingraftHttpPool { initial, max } => {
-            let target = RingraftHttpTarget::connect(endpoints, initial, consistency, clock)?;
-            Box::new(target.into_pool(max).with_timeout(timeout))
-        }
+        TargetKind::RingraftHttp => Box::new(http(connections)?),
+        TargetKind::RingraftHttpPool { initial, max } => Box::new(http(initial)?.into_pool(max).with_timeout(timeout)),
         TargetKind::RingraftGrpc => {
-            Box::new(RingraftGrpcTarget::connect(RingraftApi { consistency }, endpoints, connections, timeout, clock)?)
+            let (api, access) = (RingraftApi { consistency }, &Access::of_gateway(tls));
+            Box::new(RingraftGrpcTarget::connect_with(api, endpoints, access, connections, timeout, clock)?)
         }
         TargetKind::RingraftRedis => {
-            Box::new(RedisTarget::connect_to_leader(endpoints, connections, clock)?.with_timeout(timeout))
+            Box::new(RedisTarget::connect_to_leader(endpoints, tls, connections, clock)?.with_timeout(timeout))
         }
     })
 }

@@ -10,7 +10,7 @@ use tonic::{Code, Status};
 
 use self::login::{log_in, unary};
 use super::channel::Channel;
-use super::grpc::{Api, Empty, GrpcTarget};
+use super::grpc::{Api, CallError, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
 use crate::targets::operation::{ErrorKind, KEY_PREFIX};
 
@@ -149,12 +149,12 @@ struct MemberListResponse {
 }
 
 impl Api for EtcdApi {
-    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, CallError> {
         let _: PutResponse = unary(channel, "/etcdserverpb.KV/Put", PutRequest { key, value }).await?;
         Ok(Observation::Written)
     }
 
-    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, CallError> {
         range(channel, RangeRequest::of_key(key)).await
     }
 
@@ -164,7 +164,7 @@ impl Api for EtcdApi {
         key: Vec<u8>,
         expected: Vec<u8>,
         value: Vec<u8>,
-    ) -> Result<Observation, ErrorKind> {
+    ) -> Result<Observation, CallError> {
         let request = TxnRequest {
             compare: Some(Compare { target: COMPARE_VALUE, key: key.clone(), value: Some(expected) }),
             success: Some(RequestOp { range: None, put: Some(PutRequest { key: key.clone(), value }) }),
@@ -172,15 +172,15 @@ impl Api for EtcdApi {
         };
         let TxnResponse { succeeded, response } = unary(channel, "/etcdserverpb.KV/Txn", request).await?;
         let found = response.and_then(|response| response.range).map(|found| found.observation());
-        if succeeded { Ok(Observation::Written) } else { found.ok_or(ErrorKind::Protocol) }
+        if succeeded { Ok(Observation::Written) } else { found.ok_or(ErrorKind::Protocol.into()) }
     }
 
-    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
+    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, CallError> {
         let request = RangeRequest { range_end: KEYS_END.into(), limit: keys.into(), ..RangeRequest::of_key(start) };
         range(channel, request).await
     }
 
-    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, CallError> {
         let request = DeleteRangeRequest { key };
         let answer: DeleteRangeResponse = unary(channel, "/etcdserverpb.KV/DeleteRange", request).await?;
         Ok(if answer.deleted > 0 { Observation::Deleted } else { Observation::Missing })
@@ -217,7 +217,7 @@ fn if_permitted<A>(result: Result<A, Status>) -> Result<Option<A>, Status> {
     }
 }
 
-async fn range(channel: Channel, request: RangeRequest) -> Result<Observation, ErrorKind> {
+async fn range(channel: Channel, request: RangeRequest) -> Result<Observation, CallError> {
     let found: RangeResponse = unary(channel, "/etcdserverpb.KV/Range", request).await?;
     Ok(found.observation())
 }

@@ -26,10 +26,23 @@ pub(super) struct Greeting {
 }
 
 impl Greeting {
+    /// For a system whose servers need no name of their own.
+    pub(super) fn of(access: Access) -> Self {
+        Self { access, named: None }
+    }
+
     /// For a system of which the user has named the server `name`, which is `HOST:PORT` and listens at `address`.
     pub(super) fn new(access: &Access, name: &str, address: SocketAddr) -> Self {
         let host = ringraft_net::address::split(name).map_or(name, |(host, _)| host);
         Self { access: access.clone(), named: Some((address, host.to_owned())) }
+    }
+
+    /// Lets later connections accept certificates for the names that the nodes of a cluster announce.
+    pub(super) fn trust_names<'a>(&self, names: impl Iterator<Item = &'a str>) {
+        let Some(tls) = &self.access.tls else { return };
+        for (host, _) in names.filter_map(ringraft_net::address::split) {
+            tls.add_cluster_name(host);
+        }
     }
 
     /// Whether a connection takes requests as soon as it is established.

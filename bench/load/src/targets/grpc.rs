@@ -20,6 +20,7 @@ use tonic::{Code, Status};
 
 use super::access::Access;
 use super::channel::{Channel, Origin};
+use super::error_texts::ErrorTexts;
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
 use crate::targets::operation::{ErrorKind, Operation, OperationKind};
@@ -41,13 +42,13 @@ pub trait Api: Copy + Send + 'static {
         channel: Channel,
         key: Vec<u8>,
         value: Vec<u8>,
-    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
+    ) -> impl Future<Output = Result<Observation, CallError>> + Send;
 
     /// Reads a key.
-    fn get(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
+    fn get(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, CallError>> + Send;
 
     /// Deletes a key.
-    fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, ErrorKind>> + Send;
+    fn delete(self, channel: Channel, key: Vec<u8>) -> impl Future<Output = Result<Observation, CallError>> + Send;
 
     /// Does a [`LoadTarget::compare_and_set`]. By default it fails as a bad request.
     fn compare_and_set(
@@ -56,8 +57,8 @@ pub trait Api: Copy + Send + 'static {
         _key: Vec<u8>,
         _expected: Vec<u8>,
         _value: Vec<u8>,
-    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send {
-        async { Err(ErrorKind::BadRequest) }
+    ) -> impl Future<Output = Result<Observation, CallError>> + Send {
+        async { Err(ErrorKind::BadRequest.into()) }
     }
 
     /// Does a [`LoadTarget::scan`]. By default it fails as a bad request.
@@ -66,8 +67,8 @@ pub trait Api: Copy + Send + 'static {
         _channel: Channel,
         _start: Vec<u8>,
         _keys: u32,
-    ) -> impl Future<Output = Result<Observation, ErrorKind>> + Send {
-        async { Err(ErrorKind::BadRequest) }
+    ) -> impl Future<Output = Result<Observation, CallError>> + Send {
+        async { Err(ErrorKind::BadRequest.into()) }
     }
 
     /// Queries the system for the facts shown in the report.
@@ -77,12 +78,18 @@ pub trait Api: Copy + Send + 'static {
 /// Completions that request tasks pass to the loop. Everything runs on one thread, so the lock is never contended.
 struct TaskResults {
     completions: Mutex<Vec<Completion>>,
+    error_texts: Mutex<ErrorTexts>,
     arrived: Notify,
     clock: MonotonicClock,
 }
 
 impl TaskResults {
-    fn complete(&self, tag: u64, result: Result<Observation, ErrorKind>) {
+    fn complete(&self, tag: u64, result: Result<Observation, CallError>) {
+        if let Err(CallError { text: Some(text), .. }) = &result {
+            self.error_texts.lock().unwrap_or_else(PoisonError::into_inner).note(text);
+        }
+
+        let result = result.map_err(|error| error.kind);
         let completion = Completion { tag, at_ns: self.clock.now(), result, entry: None };
         self.completions.lock().unwrap_or_else(PoisonError::into_inner).push(completion);
         self.arrived.notify_waiters();
@@ -167,7 +174,12 @@ impl<A: Api> GrpcTarget<A> {
             return Err(TargetError::Handshake { address: endpoints[0].clone(), reason: explained(&status, access) });
         }
 
-        let shared = Arc::new(TaskResults { completions: Mutex::default(), arrived: Notify::new(), clock });
+        let shared = Arc::new(TaskResults {
+            completions: Mutex::default(),
+            error_texts: Mutex::default(),
+            arrived: Notify::new(),
+            clock,
+        });
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let timer = rustix::time::timerfd_create(TimerfdClockId::Monotonic, flags).map_err(std::io::Error::from)?;
         let timer = {
@@ -205,10 +217,10 @@ impl<A: Api> GrpcTarget<A> {
 
     /// Runs a call with a timeout, so that unanswered calls do not accumulate. Each kind of call has its own kind of
     /// task, so a large one does not make the others larger.
-    fn spawn(&self, tag: u64, call: impl Future<Output = Result<Observation, ErrorKind>> + Send + 'static) {
+    fn spawn(&self, tag: u64, call: impl Future<Output = Result<Observation, CallError>> + Send + 'static) {
         let shared = Arc::clone(&self.shared);
         let call = tokio::time::timeout(self.timeout, call);
-        tokio::spawn(async move { shared.complete(tag, call.await.unwrap_or(Err(ErrorKind::Timeout))) });
+        tokio::spawn(async move { shared.complete(tag, call.await.unwrap_or(Err(ErrorKind::Timeout.into()))) });
     }
 }
 
@@ -225,17 +237,31 @@ pub(super) fn explained(status: &Status, access: &Access) -> String {
     }
 }
 
-/// Classifies a failed call.
-impl From<Status> for ErrorKind {
+/// Why a call has failed.
+#[derive(Debug)]
+pub struct CallError {
+    kind: ErrorKind,
+    /// What the server or the connection has said.
+    text: Option<String>,
+}
+
+impl From<ErrorKind> for CallError {
+    fn from(kind: ErrorKind) -> Self {
+        Self { kind, text: None }
+    }
+}
+
+impl From<Status> for CallError {
     fn from(status: Status) -> Self {
-        match status.code() {
+        let kind = match status.code() {
             Code::ResourceExhausted => ErrorKind::Overloaded,
             Code::Unavailable => ErrorKind::Unavailable,
             Code::DeadlineExceeded | Code::Unknown => ErrorKind::OutcomeUnknown,
             Code::InvalidArgument => ErrorKind::BadRequest,
             Code::Cancelled => ErrorKind::Disconnected,
             _ => ErrorKind::ServerError,
-        }
+        };
+        Self { kind, text: Some(format!("{:?}: {}", status.code(), status.message())) }
     }
 }
 
@@ -292,6 +318,10 @@ impl<A: Api> LoadTarget for GrpcTarget<A> {
         });
         self.shared.take(completions);
         Ok(())
+    }
+
+    fn take_error_texts(&mut self) -> ErrorTexts {
+        std::mem::take(&mut self.shared.error_texts.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn facts(&self) -> TargetFacts {

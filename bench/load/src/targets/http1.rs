@@ -96,30 +96,42 @@ pub(super) fn announces_close(response: &[u8]) -> bool {
     matches!(Head::parse(response, &mut room), Ok(Some(head)) if head.announces_close())
 }
 
+/// The end of a request line, and the header fields that every request has.
+pub(super) fn common_head(authorization: Option<&[u8]>) -> Vec<u8> {
+    let mut head = b" HTTP/1.1\r\nhost: ringraft\r\n".to_vec();
+    if let Some(authorization) = authorization {
+        head.extend([b"authorization: ", authorization, b"\r\n"].concat());
+    }
+    head
+}
+
 /// Appends `PUT /kv/{key}` with the value as raw body.
-pub(super) fn encode_put(output: &mut Vec<u8>, key: &[u8], value: &[u8]) {
+pub(super) fn encode_put(output: &mut Vec<u8>, common_head: &[u8], key: &[u8], value: &[u8]) {
     output.extend_from_slice(b"PUT /kv/");
     append_key(output, key);
-    output.extend_from_slice(b" HTTP/1.1\r\nhost: ringraft\r\ncontent-type: application/octet-stream\r\n");
+    output.extend_from_slice(common_head);
+    output.extend_from_slice(b"content-type: application/octet-stream\r\n");
     // Writing to a vector does not fail.
     let _ = write!(output, "content-length: {}\r\n\r\n", value.len());
     output.extend_from_slice(value);
 }
 
 /// Appends `GET /kv/{key}` that wants the value as raw body.
-pub(super) fn encode_get(output: &mut Vec<u8>, key: &[u8], consistency: &str) {
+pub(super) fn encode_get(output: &mut Vec<u8>, common_head: &[u8], key: &[u8], consistency: &str) {
     output.extend_from_slice(b"GET /kv/");
     append_key(output, key);
     output.extend_from_slice(b"?consistency=");
     output.extend_from_slice(consistency.as_bytes());
-    output.extend_from_slice(b" HTTP/1.1\r\nhost: ringraft\r\naccept: application/octet-stream\r\n\r\n");
+    output.extend_from_slice(common_head);
+    output.extend_from_slice(b"accept: application/octet-stream\r\n\r\n");
 }
 
 /// Appends `DELETE /kv/{key}` that wants a JSON answer.
-pub(super) fn encode_delete(output: &mut Vec<u8>, key: &[u8]) {
+pub(super) fn encode_delete(output: &mut Vec<u8>, common_head: &[u8], key: &[u8]) {
     output.extend_from_slice(b"DELETE /kv/");
     append_key(output, key);
-    output.extend_from_slice(b" HTTP/1.1\r\nhost: ringraft\r\naccept: application/json\r\n\r\n");
+    output.extend_from_slice(common_head);
+    output.extend_from_slice(b"accept: application/json\r\n\r\n");
 }
 
 fn append_key(output: &mut Vec<u8>, key: &[u8]) {
@@ -238,12 +250,12 @@ mod tests {
     #[test]
     fn requests_are_as_the_protocol_says() {
         let mut output = Vec::new();
-        encode_put(&mut output, b"key-1/\xff", b"value");
+        encode_put(&mut output, &common_head(None), b"key-1/\xff", b"value");
         let put = "PUT /kv/key-1%2F%FF HTTP/1.1\r\nhost: ringraft\r\ncontent-type: application/octet-stream\r\n\
             content-length: 5\r\n\r\nvalue";
         assert_eq!(String::from_utf8(output.clone()).unwrap(), put);
         output.clear();
-        encode_get(&mut output, b"a", "stale");
+        encode_get(&mut output, &common_head(None), b"a", "stale");
         let get = "GET /kv/a?consistency=stale HTTP/1.1\r\nhost: ringraft\r\naccept: application/octet-stream\r\n\r\n";
         assert_eq!(String::from_utf8(output).unwrap(), get);
     }

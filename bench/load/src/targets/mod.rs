@@ -9,6 +9,7 @@
 pub mod access;
 mod channel;
 pub mod connect;
+pub mod error_texts;
 pub mod etcd;
 mod greeting;
 mod grpc;
@@ -30,7 +31,8 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::targets::operation::{ErrorKind, Operation, mark_of};
+use crate::targets::error_texts::ErrorTexts;
+use crate::targets::operation::{ErrorKind, FilledCommand, Operation, mark_of};
 
 /// The exclusive end of scans: the first key after all keys that begin with [`KEY_PREFIX`](operation::KEY_PREFIX).
 const KEYS_END: &str = "bench.";
@@ -140,6 +142,17 @@ pub trait LoadTarget {
     /// [`Observation::Missing`] if it finds none. By default it is never accepted.
     fn scan(&mut self, _get: &Operation<'_>, _keys: u32, _tag: u64, _now_ns: u64) -> Result<(), Busy> {
         Err(Busy)
+    }
+
+    /// Like [`submit`](Self::submit) for a Redis command. Any reply but an error ends it as [`Observation::Written`]. By
+    /// default it is never accepted.
+    fn command(&mut self, _command: &FilledCommand, _tag: u64) -> Result<(), Busy> {
+        Err(Busy)
+    }
+
+    /// The texts of the errors since the last call.
+    fn take_error_texts(&mut self) -> ErrorTexts {
+        ErrorTexts::default()
     }
 
     /// Sends what is queued, then waits until something arrives or `timeout` has passed, and appends completions.

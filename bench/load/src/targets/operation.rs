@@ -9,6 +9,17 @@ pub const KEY_PREFIX: &str = "bench-";
 /// Refusals faster than this are left out of the histograms.
 const FAST_REFUSAL_NS: u64 = 10_000_000;
 
+/// A Redis command of the user's mix that is ready to be sent. Its buffers are reused.
+#[derive(Debug, Default)]
+pub struct FilledCommand {
+    /// In the format of RESP.
+    pub(crate) encoded: Vec<u8>,
+    pub(crate) routing_key: Vec<u8>,
+    pub(crate) may_write: bool,
+    /// Space for building one word.
+    pub(crate) word: Vec<u8>,
+}
+
 /// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OperationKind {
@@ -97,6 +108,12 @@ impl ErrorKind {
     pub(crate) fn is_a_latency(self, waited_ns: u64) -> bool {
         let is_unanswered = matches!(self, Self::OutcomeUnknown | Self::Disconnected | Self::Timeout | Self::Overrun);
         is_unanswered || waited_ns >= FAST_REFUSAL_NS
+    }
+
+    /// Whether the server has refused the operation itself, and would do so at any rate.
+    #[must_use]
+    pub fn is_refusal(self) -> bool {
+        matches!(self, Self::BadRequest | Self::ServerError)
     }
 
     /// The name in reports.

@@ -14,12 +14,13 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use self::routing::Routing;
+use super::error_texts::ErrorTexts;
 use super::greeting::Greeting;
 use super::resp::{self, RespReply};
 use super::socket::{BufferedSocket, Poller};
 use super::{Busy, Completion, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
-use crate::targets::operation::{ErrorKind, Operation, OperationKind};
+use crate::targets::operation::{ErrorKind, FilledCommand, Operation, OperationKind};
 
 /// Timeout for the first connection and for the initial queries about the system.
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -63,6 +64,14 @@ pub trait Wire {
     /// Reads the first answer, to a request of this kind; `None`: more bytes are needed.
     fn answer(&self, kind: OperationKind, input: &[u8]) -> Result<Option<Parsed>, Malformed>;
 
+    /// What the server says in a whole answer that is an error.
+    fn error_text(&self, answer: &[u8]) -> Option<String>;
+
+    /// Like [`answer`](Self::answer) for a [`LoadTarget::command`], whose reply may have any shape.
+    fn command_answer(&self, _input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+        Err(Malformed)
+    }
+
     /// Appends a [`LoadTarget::compare_and_set`]. Its answer is read as that to a put. By default it is never accepted.
     fn compare_and_set(&self, _output: &mut Vec<u8>, _put: &Operation<'_>, _expected: &[u8]) -> Result<(), Busy> {
         Err(Busy)
@@ -84,6 +93,9 @@ pub trait Wire {
 enum Awaited {
     Answer(OperationKind),
     Scan,
+    Command {
+        may_write: bool,
+    },
     /// The reply to a `WAITAOF`, which confirms the writes before it.
     Replicas,
     /// The reply to an `ASKING`. If that is refused, the reply to the next command shows it.
@@ -110,11 +122,14 @@ impl SentRequest {
 
     /// Whether it is an operation of the load, and so must end in a completion.
     fn is_operation(&self) -> bool {
-        matches!(self.awaited, Awaited::Answer(_) | Awaited::Scan)
+        matches!(self.awaited, Awaited::Answer(_) | Awaited::Scan | Awaited::Command { .. })
     }
 
     fn is_write(&self) -> bool {
-        matches!(self.awaited, Awaited::Answer(OperationKind::Put | OperationKind::Delete))
+        matches!(
+            self.awaited,
+            Awaited::Answer(OperationKind::Put | OperationKind::Delete) | Awaited::Command { may_write: true }
+        )
     }
 }
 
@@ -168,21 +183,12 @@ pub struct PipelinedTarget<W> {
     /// If set, a write to Redis succeeds only once this many replicas have flushed it.
     pub(super) replicas: Option<u16>,
     pub(super) facts: TargetFacts,
+    error_texts: ErrorTexts,
 }
 
 impl<W: Wire> PipelinedTarget<W> {
-    /// Connects to the addresses round robin.
+    /// Connects to the addresses round robin. Each connection begins with `greeting`.
     pub(super) fn open(
-        wire: W,
-        addresses: &[SocketAddr],
-        connections: usize,
-        clock: MonotonicClock,
-    ) -> Result<Self, TargetError> {
-        Self::open_with(wire, addresses, Greeting::default(), connections, clock)
-    }
-
-    /// Like [`open`](Self::open), where each connection begins with `greeting`.
-    pub(super) fn open_with(
         wire: W,
         addresses: &[SocketAddr],
         greeting: Greeting,
@@ -212,6 +218,7 @@ impl<W: Wire> PipelinedTarget<W> {
             announces_close: None,
             replicas: None,
             facts,
+            error_texts: ErrorTexts::default(),
         })
     }
 
@@ -309,6 +316,7 @@ impl<W: Wire> PipelinedTarget<W> {
             let parsed = match request.awaited {
                 Awaited::Answer(kind) => self.wire.answer(kind, connection.input()),
                 Awaited::Scan => self.wire.scan_answer(connection.input()),
+                Awaited::Command { .. } => self.wire.command_answer(connection.input()),
                 Awaited::Replicas => confirmation(connection.input()),
                 Awaited::Asking => self.wire.answer(OperationKind::Put, connection.input()),
             };
@@ -322,6 +330,12 @@ impl<W: Wire> PipelinedTarget<W> {
             let answer = &connection.input()[..consumed];
             let copy = link.copies.drain(..request.copy_bytes);
             let is_redirected = self.routing.answered(number, link.address, request, copy, answer);
+            if result.is_err()
+                && !is_redirected
+                && let Some(text) = self.wire.error_text(answer)
+            {
+                self.error_texts.note(&text);
+            }
             connection.consume(consumed);
 
             let completion = Completion { tag: request.tag, at_ns, result, entry: None };
@@ -514,6 +528,13 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
         self.queue(get.key, tag, Awaited::Scan, |wire, output| wire.scan(output, get, keys))
     }
 
+    fn command(&mut self, command: &FilledCommand, tag: u64) -> Result<(), Busy> {
+        self.queue(&command.routing_key, tag, Awaited::Command { may_write: command.may_write }, |_, output| {
+            output.extend_from_slice(&command.encoded);
+            Ok(())
+        })
+    }
+
     fn poll(&mut self, timeout: Duration, completions: &mut Vec<Completion>) -> Result<(), TargetError> {
         self.send_parked(completions);
         for index in 0..self.dirty.len() {
@@ -540,6 +561,10 @@ impl<W: Wire> LoadTarget for PipelinedTarget<W> {
             self.mend(completions);
         }
         Ok(())
+    }
+
+    fn take_error_texts(&mut self) -> ErrorTexts {
+        std::mem::take(&mut self.error_texts)
     }
 
     fn facts(&self) -> TargetFacts {

@@ -7,8 +7,10 @@
 //! It reports which server answered and how it is configured (`appendonly`, `appendfsync`), because figures without
 //! `always` compare a memory cache with a durable store.
 
+use ringraft_net::tls::Tls;
+
 use super::access::Access;
-use super::greeting::Greeting;
+use super::greeting::{Greeting, shown_refusal};
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::resp::{self, RespReply};
 use super::slot_map::{self, FIRST_TIMEOUT, ListedNode, SlotMap};
@@ -49,6 +51,16 @@ impl Wire for RedisWire {
         Ok(parsed.map(|(reply, consumed)| Parsed::new(judge(reply), consumed)))
     }
 
+    fn error_text(&self, answer: &[u8]) -> Option<String> {
+        Some(shown_refusal(answer.strip_prefix(b"-")?.trim_ascii_end()))
+    }
+
+    fn command_answer(&self, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
+        let Some(bytes) = resp::whole_reply(input).map_err(|_| Malformed)? else { return Ok(None) };
+        let result = input.strip_prefix(b"-").map_or(Ok(Observation::Written), |text| Err(kind_of(text)));
+        Ok(Some(Parsed::new(result, bytes)))
+    }
+
     fn compare_and_set(&self, output: &mut Vec<u8>, put: &Operation<'_>, expected: &[u8]) -> Result<(), Busy> {
         resp::encode(output, &[b"EVAL", COMPARE_AND_SET, b"1", put.key, expected, put.value]);
         Ok(())
@@ -68,9 +80,7 @@ impl Wire for RedisWire {
     fn scan_answer(&self, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
         let (count, mut consumed) = match resp::parse(input).map_err(|_| Malformed)? {
             Some((RespReply::Array(count), consumed)) => (count, consumed),
-            Some((RespReply::Error(_), consumed)) => {
-                return Ok(Some(Parsed::new(Err(ErrorKind::ServerError), consumed)));
-            }
+            Some((RespReply::Error(text), consumed)) => return Ok(Some(Parsed::new(Err(kind_of(text)), consumed))),
             Some(_) => return Err(Malformed),
             None => return Ok(None),
         };
@@ -111,7 +121,7 @@ impl RedisTarget {
     ) -> Result<Self, TargetError> {
         let resolved = resolve(address)?;
         let greeting = Greeting::new(access, address, resolved);
-        let mut target = Self::open_with(RedisWire, &[resolved], greeting.clone(), connections, clock)?;
+        let mut target = Self::open(RedisWire, &[resolved], greeting.clone(), connections, clock)?;
 
         let fetch_nodes = || slot_map::fetch(resolved, &greeting, FIRST_TIMEOUT);
         let listed = match target.describe(address)? {
@@ -128,13 +138,14 @@ impl RedisTarget {
         Self::connect_to_masters(listed, greeting, connections, clock)
     }
 
-    /// Connects to each node of a cluster that serves slots. The first endpoint that answers names them.
+    /// Connects to each node of ringraft that serves slots. The first endpoint that answers names them.
     pub fn connect_to_leader(
         endpoints: &[String],
+        tls: &Tls,
         connections: usize,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
-        let greeting = Greeting::default();
+        let greeting = Greeting::of(Access::of_redis_port(tls));
         let fetch = |address: &str| slot_map::fetch(resolve(address)?, &greeting, FIRST_TIMEOUT);
         let listed = fetch(endpoints.first().map_or("", String::as_str))
             .or_else(|error| endpoints.iter().skip(1).find_map(|address| fetch(address).ok()).ok_or(error))?;
@@ -149,7 +160,7 @@ impl RedisTarget {
     ) -> Result<Self, TargetError> {
         let nodes = listed.len();
         let map = SlotMap::new(listed, greeting.clone());
-        let mut target = Self::open_with(RedisWire, &map.masters, greeting, connections * map.masters.len(), clock)?;
+        let mut target = Self::open(RedisWire, &map.masters, greeting, connections * map.masters.len(), clock)?;
         target.describe(&map.masters[0].to_string())?;
         target.facts.nodes = nodes;
         target.route_by(map);
@@ -212,14 +223,6 @@ impl RedisTarget {
             self.facts.settings.insert("tls".to_owned(), "on".to_owned());
         }
 
-        // The report would count the refusals of the load as errors of the server, without their reason.
-        let key = format!("{KEY_PREFIX}0");
-        if self.greeting.access.login.is_some()
-            && ask(self, 0, &[b"GET", key.as_bytes()], 1).map_err(failed)?.is_forbidden()
-        {
-            self.facts.warnings.push(format!("the user may not read the keys that begin with {KEY_PREFIX}"));
-        }
-
         let info = ask(self, 0, &[b"INFO", b"server"], 1).map_err(failed)?.last_word().map(str::to_owned);
         if let Some((server, version)) = info.as_deref().and_then(identity) {
             self.facts.settings.insert("server".to_owned(), server.to_owned());
@@ -235,8 +238,20 @@ fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
         RespReply::Integer(0) => Ok(Observation::Missing),
         RespReply::Integer(1) => Ok(Observation::Deleted),
         RespReply::Bulk(value) => Ok(Observation::of_read(value)),
-        RespReply::Error(_) => Err(ErrorKind::ServerError),
+        RespReply::Error(text) => Err(kind_of(text)),
         RespReply::Simple(_) | RespReply::Integer(_) | RespReply::Array(_) => Err(ErrorKind::Protocol),
+    }
+}
+
+/// Tells the errors of a server in trouble from those that it would give at any rate.
+fn kind_of(error: &[u8]) -> ErrorKind {
+    match error.split(u8::is_ascii_whitespace).next().unwrap_or_default() {
+        b"TRYAGAIN" | b"CLUSTERDOWN" | b"LOADING" | b"MASTERDOWN" | b"BUSY" | b"OOM" | b"MISCONF" => {
+            ErrorKind::Unavailable
+        }
+        b"MOVED" | b"ASK" => ErrorKind::Moved,
+        b"TIMEOUT" => ErrorKind::OutcomeUnknown,
+        _ => ErrorKind::ServerError,
     }
 }
 

@@ -51,6 +51,8 @@ pub struct ClusterView {
     pub masters: Vec<SocketAddr>,
     /// `HOST:PORT` of every node, as the cluster knows it.
     pub names: Vec<String>,
+    /// The same with the host names that nodes announce.
+    pub announced: Vec<String>,
     /// The slots of the node that was asked.
     pub own_slots: Vec<RangeInclusive<u16>>,
     /// Its epoch, which rises when it takes slots over.
@@ -66,6 +68,7 @@ impl ClusterView {
         for line in text.lines() {
             let Some(node) = listed_node(line, asked) else { continue };
             view.names.push(node.name);
+            view.announced.extend(node.announced);
             if !node.slots.is_empty() {
                 view.masters.push(node.address);
             }
@@ -96,6 +99,11 @@ impl RedisReader {
     pub fn connect(endpoint: &str, access: &Access) -> Result<Self, TargetError> {
         let address = resolve(endpoint)?;
         Self::greet(address, Greeting::new(access, endpoint, address))
+    }
+
+    /// Accepts the certificates of the nodes that this one has described in `view`, by the names that they announce.
+    pub fn trust_nodes_of(&self, view: &ClusterView) {
+        self.greeting.trust_names(view.announced.iter().map(String::as_str));
     }
 
     /// Connects to another node of the same cluster.

@@ -59,6 +59,18 @@ pub fn parse(input: &[u8]) -> Result<Option<(RespReply<'_>, usize)>, RespError> 
     Ok(Some((reply, consumed)))
 }
 
+/// The length of the first reply with all its items; `None` if more bytes are needed.
+pub(crate) fn whole_reply(input: &[u8]) -> Result<Option<usize>, RespError> {
+    let (mut missing, mut consumed) = (1_usize, 0);
+    while missing > 0 {
+        let Some((reply, bytes)) = parse(&input[consumed..])? else { return Ok(None) };
+        let items = if let RespReply::Array(items) = reply { items } else { 0 };
+        missing = (missing - 1).saturating_add(items);
+        consumed += bytes;
+    }
+    Ok(Some(consumed))
+}
+
 fn bulk(input: &[u8], length: i64, begin: usize) -> Result<Option<(RespReply<'_>, usize)>, RespError> {
     if length == -1 {
         return Ok(Some((RespReply::Bulk(None), begin)));
@@ -96,13 +108,13 @@ pub(crate) fn encode(output: &mut Vec<u8>, words: &[&[u8]]) {
 }
 
 /// Appends one word of a command.
-pub(super) fn append_word(output: &mut Vec<u8>, word: &[u8]) {
+pub(crate) fn append_word(output: &mut Vec<u8>, word: &[u8]) {
     header(output, b'$', word.len());
     output.extend_from_slice(word);
     output.extend_from_slice(b"\r\n");
 }
 
-pub(super) fn header(output: &mut Vec<u8>, kind: u8, number: usize) {
+pub(crate) fn header(output: &mut Vec<u8>, kind: u8, number: usize) {
     output.push(kind);
     if number < 10 {
         output.push(b'0' + number as u8);

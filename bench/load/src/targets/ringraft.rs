@@ -19,6 +19,7 @@ use ringraft_net::limits::RANGE_KEYS_MAX;
 use ringraft_net::tls::{Mode, Tls};
 use ringraft_net::wire::{Consistency, OperationRef, OperationResultRef, items};
 
+use super::error_texts::ErrorTexts;
 use super::socket::{BufferedSocket, Poller, in_turn, resolve};
 use super::{Busy, Completion, KEYS_END, LoadTarget, Observation, TargetError, TargetFacts};
 use crate::clock::{Clock, MonotonicClock};
@@ -50,6 +51,7 @@ struct NativeClient {
     scans: BTreeMap<u64, Scan>,
     /// Whether it is in [`RingraftTarget::touched`].
     is_touched: bool,
+    error_texts: ErrorTexts,
 }
 
 /// What the groups have answered to one scan so far.
@@ -128,7 +130,15 @@ impl RingraftTarget {
             };
             let core = Core::new(options).map_err(|error| failed(&addresses, &error.to_string()))?;
             let (sockets, attempts, scans) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-            clients.push(NativeClient { core, sockets, tls: tls.clone(), attempts, scans, is_touched: false });
+            clients.push(NativeClient {
+                core,
+                sockets,
+                tls: tls.clone(),
+                attempts,
+                scans,
+                is_touched: false,
+                error_texts: ErrorTexts::default(),
+            });
         }
         let (poller, ready, touched, refused) = (Poller::new()?, Vec::new(), Vec::new(), Vec::new());
         let mut target = Self { clock, poller, ready, clients, touched, due_us: 0, consistency, refused };
@@ -182,6 +192,7 @@ impl RingraftTarget {
         if matches!(error, ClientError::Overloaded { .. }) {
             return Err(Busy);
         }
+        self.client_of(tag).error_texts.note(&error.to_string());
         self.refused.push(Completion { tag, at_ns: now_ns, result: Err(kind_of(error)), entry: None });
         Ok(())
     }
@@ -298,6 +309,9 @@ impl NativeClient {
 
     fn collect(&mut self, at_ns: u64, completions: &mut Vec<Completion>) {
         while let Some(completion) = self.core.next_completion() {
+            if let Err(error) = &completion.result {
+                self.error_texts.note(&error.to_string());
+            }
             if let Entry::Occupied(mut scan) = self.scans.entry(completion.tag) {
                 scan.get_mut().take(&completion.result);
                 if scan.get().missing == 0 {
@@ -406,6 +420,14 @@ impl LoadTarget for RingraftTarget {
         }
         self.ready = ready;
         Ok(())
+    }
+
+    fn take_error_texts(&mut self) -> ErrorTexts {
+        let mut all = ErrorTexts::default();
+        for client in &mut self.clients {
+            all.merge(&std::mem::take(&mut client.error_texts));
+        }
+        all
     }
 
     fn facts(&self) -> TargetFacts {

@@ -6,9 +6,8 @@
 use ringraft_net::wire::Consistency;
 
 use super::channel::{Channel, unary};
-use super::grpc::{Api, Empty, GrpcTarget};
+use super::grpc::{Api, CallError, Empty, GrpcTarget};
 use super::{KEYS_END, Observation, TargetFacts};
-use crate::targets::operation::ErrorKind;
 
 /// A ringraft cluster under load through its gateways.
 pub type RingraftGrpcTarget = GrpcTarget<RingraftApi>;
@@ -111,18 +110,18 @@ struct ClusterStatusResponse {
 }
 
 impl Api for RingraftApi {
-    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn put(self, channel: Channel, key: Vec<u8>, value: Vec<u8>) -> Result<Observation, CallError> {
         let _: PutResponse = unary(channel, "/kv.v1.KVService/Put", PutRequest { key, value }).await?;
         Ok(Observation::Written)
     }
 
-    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn get(self, channel: Channel, key: Vec<u8>) -> Result<Observation, CallError> {
         let request = GetRequest { key, consistency: number_of(self.consistency) };
         let GetResponse { found, value } = unary(channel, "/kv.v1.KVService/Get", request).await?;
         Ok(Observation::of_read(found.then_some(&value)))
     }
 
-    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, ErrorKind> {
+    async fn delete(self, channel: Channel, key: Vec<u8>) -> Result<Observation, CallError> {
         let answer: DeleteResponse = unary(channel, "/kv.v1.KVService/Delete", DeleteRequest { key }).await?;
         Ok(if answer.existed { Observation::Deleted } else { Observation::Missing })
     }
@@ -133,14 +132,14 @@ impl Api for RingraftApi {
         key: Vec<u8>,
         expected: Vec<u8>,
         value: Vec<u8>,
-    ) -> Result<Observation, ErrorKind> {
+    ) -> Result<Observation, CallError> {
         let request = CompareAndSetRequest { key, value, expected_value: Some(expected) };
         let CompareAndSetResponse { swapped, current } =
             unary(channel, "/kv.v1.KVService/CompareAndSet", request).await?;
         Ok(if swapped { Observation::Written } else { Observation::of_read(current.as_deref()) })
     }
 
-    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, ErrorKind> {
+    async fn scan(self, channel: Channel, start: Vec<u8>, keys: u32) -> Result<Observation, CallError> {
         let request =
             RangeRequest { start, end: KEYS_END.into(), limit: keys, consistency: number_of(self.consistency) };
         let answer: RangeResponse = unary(channel, "/kv.v1.KVService/Range", request).await?;
@@ -149,9 +148,15 @@ impl Api for RingraftApi {
 
     /// Number of nodes and groups.
     async fn ask(self, channel: Channel, facts: &mut TargetFacts) -> Result<(), tonic::Status> {
-        let status: ClusterStatusResponse = unary(channel, "/admin.v1.AdminService/GetClusterStatus", Empty {}).await?;
-        facts.nodes = status.total_nodes as usize;
-        facts.groups = u32::try_from(status.groups.len()).ok();
+        match unary::<ClusterStatusResponse>(channel, "/admin.v1.AdminService/GetClusterStatus", Empty {}).await {
+            Ok(status) => {
+                facts.nodes = status.total_nodes as usize;
+                facts.groups = u32::try_from(status.groups.len()).ok();
+            }
+            // The user of an application may not see the status, and the load does not need it.
+            Err(status) if status.code() == tonic::Code::PermissionDenied => {}
+            Err(status) => return Err(status),
+        }
         facts.settings.insert("reads".to_owned(), self.consistency.name().to_owned());
         Ok(())
     }

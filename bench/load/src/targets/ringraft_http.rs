@@ -9,9 +9,12 @@ use std::io::Write as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ringraft_net::excerpt::{MESSAGE_CHARS_MAX, excerpt};
+use ringraft_net::tls::Tls;
 use ringraft_net::wire::Consistency;
 use serde::Deserialize;
 
+use super::access::{Access, Secret};
+use super::greeting::Greeting;
 use super::http1::{self, Response};
 use super::pipelined::{Malformed, Parsed, PipelinedTarget, Wire};
 use super::socket::resolve;
@@ -23,22 +26,24 @@ use crate::targets::operation::{ErrorKind, Operation, OperationKind};
 pub type RingraftHttpTarget = PipelinedTarget<HttpWire>;
 
 /// The requests of the gateway.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone)]
 pub struct HttpWire {
     consistency: Consistency,
+    /// See [`http1::common_head`]. It may have a token.
+    common_head: Vec<u8>,
 }
 
 impl Wire for HttpWire {
     fn put(&self, output: &mut Vec<u8>, key: &[u8], value: &[u8]) {
-        http1::encode_put(output, key, value);
+        http1::encode_put(output, &self.common_head, key, value);
     }
 
     fn get(&self, output: &mut Vec<u8>, key: &[u8]) {
-        http1::encode_get(output, key, self.consistency.name());
+        http1::encode_get(output, &self.common_head, key, self.consistency.name());
     }
 
     fn delete(&self, output: &mut Vec<u8>, key: &[u8]) {
-        http1::encode_delete(output, key);
+        http1::encode_delete(output, &self.common_head, key);
     }
 
     fn answer(&self, kind: OperationKind, input: &[u8]) -> Result<Option<Parsed>, Malformed> {
@@ -50,11 +55,17 @@ impl Wire for HttpWire {
         }))
     }
 
+    fn error_text(&self, answer: &[u8]) -> Option<String> {
+        let (response, _) = http1::parse(answer).ok()??;
+        Some(format!("HTTP {}: {}", response.status, String::from_utf8_lossy(response.body)))
+    }
+
     fn compare_and_set(&self, output: &mut Vec<u8>, put: &Operation<'_>, expected: &[u8]) -> Result<(), Busy> {
         let (value, expected) = (STANDARD.encode(put.value), STANDARD.encode(expected));
         let body = format!(r#"{{"valueBase64":"{value}","expectedBase64":"{expected}"}}"#);
         // The keys of the load need no percent-encoding, and writing to a vector does not fail.
-        let _ = write!(output, "PUT /kv/{} HTTP/1.1\r\nhost: ringraft\r\n", put.key.escape_ascii());
+        let _ = write!(output, "PUT /kv/{}", put.key.escape_ascii());
+        output.extend_from_slice(&self.common_head);
         let _ = write!(output, "content-type: application/json\r\ncontent-length: {}\r\n\r\n{body}", body.len());
         Ok(())
     }
@@ -62,7 +73,8 @@ impl Wire for HttpWire {
     fn scan(&self, output: &mut Vec<u8>, get: &Operation<'_>, keys: u32) -> Result<(), Busy> {
         let (start, consistency) = (get.key.escape_ascii(), self.consistency.name());
         let _ = write!(output, "GET /kv?start={start}&end={KEYS_END}&limit={keys}&consistency={consistency}");
-        output.extend_from_slice(b" HTTP/1.1\r\nhost: ringraft\r\n\r\n");
+        output.extend_from_slice(&self.common_head);
+        output.extend_from_slice(b"\r\n");
         Ok(())
     }
 
@@ -101,14 +113,19 @@ impl RingraftHttpTarget {
     /// Connects to the gateways at the endpoints and asks the first for the cluster's size.
     pub fn connect(
         endpoints: &[String],
+        tls: &Tls,
         connections: usize,
         consistency: Consistency,
         clock: MonotonicClock,
     ) -> Result<Self, TargetError> {
         let addresses = endpoints.iter().map(|endpoint| resolve(endpoint)).collect::<Result<Vec<_>, _>>()?;
-        let mut target = Self::open(HttpWire { consistency }, &addresses, connections, clock)?;
+        let access = Access::of_gateway(tls);
+        let common_head = http1::common_head(access.authorization.as_ref().map(Secret::exposed));
+
+        let wire = HttpWire { consistency, common_head: common_head.clone() };
+        let mut target = Self::open(wire, &addresses, Greeting::of(access), connections, clock)?;
         target.announces_close = Some(http1::announces_close);
-        let status = ask_status(&mut target)
+        let status = ask_status(&mut target, &common_head)
             .map_err(|reason| TargetError::Handshake { address: endpoints[0].clone(), reason })?;
         let count = |name: &str| status[name].as_u64();
         target.facts.nodes = count("totalNodes").unwrap_or(0) as usize;
@@ -118,15 +135,19 @@ impl RingraftHttpTarget {
     }
 }
 
-fn ask_status(target: &mut RingraftHttpTarget) -> Result<serde_json::Value, String> {
+/// Null if the user may not see the status. The load does not need it.
+fn ask_status(target: &mut RingraftHttpTarget, common_head: &[u8]) -> Result<serde_json::Value, String> {
     let mut status = serde_json::Value::Null;
     let write_request = |output: &mut Vec<u8>| {
-        output.extend_from_slice(b"GET /cluster/status HTTP/1.1\r\nhost: ringraft\r\n\r\n");
+        output.extend([b"GET /cluster/status", common_head, b"\r\n"].concat());
     };
     target.ask(0, write_request, |input| {
         let Some((response, consumed)) = http1::parse(input).map_err(|error| error.to_string())? else {
             return Ok((0, false));
         };
+        if response.status == 403 {
+            return Ok((consumed, true));
+        }
         if response.status != 200 {
             let reason = excerpt(String::from_utf8_lossy(response.body).trim(), MESSAGE_CHARS_MAX);
             return Err(format!("GET /cluster/status was answered with {}: {reason}", response.status));
@@ -167,7 +188,7 @@ fn kind_of(status: u16) -> ErrorKind {
         307 => ErrorKind::NotLeader,
         400 | 405 | 413 | 415 => ErrorKind::BadRequest,
         429 => ErrorKind::Overloaded,
-        503 => ErrorKind::Unavailable,
+        503 | 507 => ErrorKind::Unavailable,
         504 => ErrorKind::OutcomeUnknown,
         _ => ErrorKind::ServerError,
     }

@@ -48,7 +48,7 @@ pub(super) struct ListedNode {
     /// `HOST:PORT`, as in a `MOVED`.
     pub(super) name: String,
     /// The same with the name that the node announces, which a cluster may prefer in its redirects.
-    announced: Option<String>,
+    pub(super) announced: Option<String>,
     pub(super) address: SocketAddr,
     pub(super) slots: Vec<RangeInclusive<u16>>,
 }
@@ -186,6 +186,7 @@ pub(super) fn fetch(
     let text = text.map_err(|error| failed(greeting.access.explained(&error)))?;
 
     let listed: Vec<_> = text.lines().filter_map(|line| listed_node(line, address)).collect();
+    greeting.trust_names(listed.iter().filter_map(|node| node.announced.as_deref()));
     if listed.is_empty() { Err(failed("CLUSTER NODES names no node".to_owned())) } else { Ok(listed) }
 }
 

@@ -1,16 +1,18 @@
-//! TLS 1.2 and 1.3 to a rival, whose certificates are ordinary ones: for a host's name, from any authority.
+//! TLS 1.2 and 1.3 for the protocols that ringraft shares with its rivals.
 //!
-//! ringraft's own TLS (`ringraft_net::tls`) does not fit, since it knows only the names and authorities of a cluster.
+//! The certificates of a rival are ordinary ones: for a host's name, from any authority. Those of ringraft are checked as
+//! by its own client (`ringraft_net::tls`).
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use ringraft_net::tls::{Session, read_authorities_of, read_chain, read_key};
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error, InconsistentKeys,
@@ -35,21 +37,63 @@ pub struct TlsOptions {
 
 /// The loaded certificates; clones share them.
 #[derive(Clone)]
-pub struct TlsClient(Arc<ClientConfig>);
+pub struct TlsClient {
+    config: Arc<ClientConfig>,
+    /// The name that every server has, whatever its address. Only ringraft has one.
+    common_name: Option<ServerName<'static>>,
+    cluster_names: ClusterNames,
+}
+
+/// The names of a Redis cluster's nodes. A certificate for one of them is valid for every node.
+type ClusterNames = Arc<RwLock<Vec<ServerName<'static>>>>;
+
+/// The most names that are taken from a cluster. Redis advises against more nodes.
+const CLUSTER_NAMES_MAX: usize = 1_000;
 
 impl TlsClient {
+    /// For the nodes of ringraft, which all have the `name` of their cluster.
+    pub(super) fn of_ringraft(config: Arc<ClientConfig>, name: ServerName<'static>) -> Self {
+        Self { config, common_name: Some(name), cluster_names: ClusterNames::default() }
+    }
+
+    /// The same client, which announces this application protocol in its handshakes (ALPN).
+    pub(super) fn announcing(&self, protocol: &[u8]) -> Self {
+        let mut config = ClientConfig::clone(&self.config);
+        config.alpn_protocols = vec![protocol.to_vec()];
+        Self { config: Arc::new(config), ..self.clone() }
+    }
+
+    /// Accepts certificates for a host that the user has named, or that a verified node has announced.
+    pub(super) fn add_cluster_name(&self, host: &str) {
+        let mut names = self.cluster_names.write().unwrap_or_else(PoisonError::into_inner);
+        if let Ok(name) = server_name(host)
+            && names.len() < CLUSTER_NAMES_MAX
+            && !names.contains(&name)
+        {
+            names.push(name);
+        }
+    }
+
+    fn name_of(&self, host: &str) -> io::Result<ServerName<'static>> {
+        self.common_name.clone().map_or_else(|| server_name(host), Ok)
+    }
+
     /// Reads the files. A certificate for `cluster_host` is valid for every server: the user names one node of a Redis
     /// cluster, and that names the others by addresses which their certificates often lack.
     pub fn load(options: &TlsOptions, cluster_host: Option<&str>) -> Result<Self, String> {
         let provider = Arc::new(aws_lc_rs::default_provider());
+        let cluster_names = ClusterNames::default();
 
         let verifier: Arc<dyn ServerCertVerifier> = if options.is_insecure {
             Arc::new(AnyServer(provider.signature_verification_algorithms.supported_schemes()))
         } else {
             let authorities = authorities(options.authorities.as_deref())?;
             let usual = WebPkiServerVerifier::builder_with_provider(authorities, Arc::clone(&provider)).build();
-            let cluster_name = cluster_host.and_then(|host| server_name(host).ok());
-            Arc::new(NodeOrCluster { usual: usual.map_err(|error| error.to_string())?, cluster_name })
+            Arc::new(NodeOrCluster {
+                usual: usual.map_err(|error| error.to_string())?,
+                named_authorities: options.authorities.iter().flat_map(|file| read_chain(file)).flatten().collect(),
+                cluster_names: Arc::clone(&cluster_names),
+            })
         };
 
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions();
@@ -63,20 +107,24 @@ impl TlsClient {
                 builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
             }
         };
-        Ok(Self(Arc::new(config)))
+
+        let client = Self { config: Arc::new(config), common_name: None, cluster_names };
+        if let Some(host) = cluster_host {
+            client.add_cluster_name(host);
+        }
+        Ok(client)
     }
 
     /// The state of a new connection to `host`, for a socket that the caller drives.
     pub(super) fn session(&self, host: &str) -> io::Result<Session> {
-        let connection = ClientConnection::new(Arc::clone(&self.0), server_name(host)?).map_err(io::Error::other)?;
+        let connection =
+            ClientConnection::new(Arc::clone(&self.config), self.name_of(host)?).map_err(io::Error::other)?;
         Ok(Session::with_other_system(connection))
     }
 
     /// Does the handshake of a connection to `host` that will carry HTTP/2.
     pub(super) async fn connect_http2(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-        let mut config = ClientConfig::clone(&self.0);
-        config.alpn_protocols = vec![b"h2".to_vec()];
-        TlsConnector::from(Arc::new(config)).connect(server_name(host)?, stream).await
+        TlsConnector::from(self.announcing(b"h2").config).connect(self.name_of(host)?, stream).await
     }
 }
 
@@ -123,6 +171,9 @@ pub(super) fn explained(error: &io::Error, flag: &str) -> Option<String> {
         Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
             format!("the server's certificate is from an unknown authority: give that authority with --{flag}-cacert")
         }
+        _ if is_of_authority(error) => {
+            format!("the server's certificate is its own authority: give that certificate with --{flag}-cacert")
+        }
         Error::InvalidCertificate(problem) => {
             format!("the server's certificate is not valid: {problem}; --{flag}-insecure skips this check")
         }
@@ -148,7 +199,15 @@ pub(super) fn explained(error: &io::Error, flag: &str) -> Option<String> {
 #[derive(Debug)]
 struct NodeOrCluster {
     usual: Arc<WebPkiServerVerifier>,
-    cluster_name: Option<ServerName<'static>>,
+    /// The certificates in the file that the user has named.
+    named_authorities: Vec<CertificateDer<'static>>,
+    cluster_names: ClusterNames,
+}
+
+/// Whether a certificate is refused because it is an authority's. webpki finds that only after it has checked the dates.
+fn is_of_authority(error: &Error) -> bool {
+    let Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
+    other.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity)
 }
 
 impl ServerCertVerifier for NodeOrCluster {
@@ -160,11 +219,23 @@ impl ServerCertVerifier for NodeOrCluster {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verify = |name: &ServerName<'_>| self.usual.verify_server_cert(certificate, intermediates, name, ocsp, now);
-        match (verify(node_name), &self.cluster_name) {
-            (Err(error), Some(cluster_name)) => verify(cluster_name).map_err(|_| error),
-            (result, _) => result,
-        }
+        let verify =
+            |name: &ServerName<'_>| match self.usual.verify_server_cert(certificate, intermediates, name, ocsp, now) {
+                // `openssl req -x509` makes a certificate that is its own authority. OpenSSL accepts that if it is the very one
+                // that the user trusts, and so do the rivals' clients.
+                Err(error)
+                    if is_of_authority(&error) && self.named_authorities.iter().any(|named| named == certificate) =>
+                {
+                    verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
+                    Ok(ServerCertVerified::assertion())
+                }
+                result => result,
+            };
+
+        verify(node_name).or_else(|error| {
+            let cluster_names = self.cluster_names.read().unwrap_or_else(PoisonError::into_inner);
+            cluster_names.iter().find_map(|name| verify(name).ok()).ok_or(error)
+        })
     }
 
     fn verify_tls12_signature(

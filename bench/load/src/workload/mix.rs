@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
+use super::commands::{COMMANDS_MAX, CommandTemplate};
 use super::keys::KeyChoice;
 
 /// What a user would call one operation. Each kind has histograms of its own.
@@ -25,16 +26,74 @@ pub enum LoadKind {
     ReadModifyWrite,
     /// A get, and then a put that takes effect only if the value is still the same.
     CompareAndSet,
+    /// The command at this position in the user's own mix.
+    Command(u8),
 }
 
+/// The names of the kinds, by [`LoadKind::number`].
+const NAMES: [&str; LoadKind::ALL.len()] = [
+    "put",
+    "get",
+    "delete",
+    "insert",
+    "scan",
+    "read_modify_write",
+    "compare_and_set",
+    "command_1",
+    "command_2",
+    "command_3",
+    "command_4",
+    "command_5",
+    "command_6",
+    "command_7",
+    "command_8",
+    "command_9",
+    "command_10",
+    "command_11",
+    "command_12",
+    "command_13",
+    "command_14",
+    "command_15",
+    "command_16",
+];
+
 impl LoadKind {
-    /// All kinds, in order of their discriminant.
-    pub const ALL: [Self; 7] =
+    /// The kinds that are no commands.
+    pub const BUILT_IN: [Self; 7] =
         [Self::Put, Self::Get, Self::Delete, Self::Insert, Self::Scan, Self::ReadModifyWrite, Self::CompareAndSet];
+
+    /// All kinds, by [`Self::number`].
+    pub const ALL: [Self; Self::BUILT_IN.len() + COMMANDS_MAX] = {
+        let mut all = [Self::Put; Self::BUILT_IN.len() + COMMANDS_MAX];
+        let mut number = 0;
+        while number < all.len() {
+            all[number] = match number.checked_sub(Self::BUILT_IN.len()) {
+                Some(position) => Self::Command(position as u8),
+                None => Self::BUILT_IN[number],
+            };
+            number += 1;
+        }
+        all
+    };
+
+    /// Its position in [`Self::ALL`].
+    #[inline]
+    pub(crate) fn number(self) -> usize {
+        match self {
+            Self::Put => 0,
+            Self::Get => 1,
+            Self::Delete => 2,
+            Self::Insert => 3,
+            Self::Scan => 4,
+            Self::ReadModifyWrite => 5,
+            Self::CompareAndSet => 6,
+            Self::Command(position) => Self::BUILT_IN.len() + usize::from(position),
+        }
+    }
 
     /// The name in reports and in the names of files.
     pub fn name(self) -> &'static str {
-        ["put", "get", "delete", "insert", "scan", "read_modify_write", "compare_and_set"][self as usize]
+        NAMES[self.number()]
     }
 
     /// Whether it is one request that enters the log.
@@ -81,6 +140,8 @@ pub struct Blend {
     pub keys: KeyChoice,
     /// The lengths of scans, which are equally frequent.
     pub scan_keys: RangeInclusive<u32>,
+    /// What each [`LoadKind::Command`] stands for.
+    pub(super) commands: Vec<CommandTemplate>,
 }
 
 impl Blend {
@@ -88,7 +149,13 @@ impl Blend {
     pub fn new(weights: &[(LoadKind, f64)], keys: KeyChoice) -> Self {
         let sum: f64 = weights.iter().map(|weight| weight.1).sum();
         let shares = weights.iter().filter(|weight| weight.1 > 0.0).map(|(kind, weight)| (*kind, weight / sum));
-        Self { shares: shares.collect(), keys, scan_keys: 1..=100 }
+        Self { shares: shares.collect(), keys, scan_keys: 1..=100, commands: Vec::new() }
+    }
+
+    /// The user's own mix, of at most [`COMMANDS_MAX`] commands.
+    pub fn of_commands(commands: &[CommandTemplate], keys: KeyChoice) -> Self {
+        let weights = (0..).zip(commands).map(|(position, command)| (LoadKind::Command(position), command.weight));
+        Self { commands: commands.to_vec(), ..Self::new(&weights.collect::<Vec<_>>(), keys) }
     }
 
     /// The kind of an operation, from 32 random bits.
@@ -118,7 +185,11 @@ impl Blend {
         let share = |(kind, share): &(LoadKind, f64)| {
             let lengths = format!(" of {} to {} keys", self.scan_keys.start(), self.scan_keys.end());
             let lengths = if *kind == LoadKind::Scan { lengths.as_str() } else { "" };
-            format!("{}% {}{lengths}", (share * 10_000.0).round() / 100.0, kind.name())
+            let name = match kind {
+                LoadKind::Command(position) => &self.commands[usize::from(*position)].text,
+                _ => kind.name(),
+            };
+            format!("{}% {name}{lengths}", (share * 10_000.0).round() / 100.0)
         };
         format!("{}, {}", self.shares.iter().map(share).collect::<Vec<_>>().join(", "), self.keys.description())
     }

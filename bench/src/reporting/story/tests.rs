@@ -108,6 +108,7 @@ impl MadeUp {
         let system = SystemReport {
             latency_us: LatencyPercentiles::of(&total.response()),
             nodes: self.nodes.unwrap_or(3),
+            duration_s: 10.0,
             offered_ops_s: 1_000.0,
             achieved_ops_s: f64::from(answered_in_window) / 10.0,
             ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), deployment, &[], &total)
@@ -152,6 +153,20 @@ fn a_calm_run_has_no_story_whatever_the_machine_did() {
     let story = MadeUp { delays: vec![lost(Suspect::Steal, 60, 0..4_000)], ..MadeUp::default() }.story();
     assert!(story.sentences.is_empty() && story.stalls_s.is_empty() && story.disturbances.is_empty());
     assert_eq!(story.causes, []);
+}
+
+#[test]
+fn a_machine_that_is_busy_for_a_whole_slow_run_is_named_but_is_no_cause() {
+    let busy = |span| RunEvent { node: None, percent: Some(87.0), ..of_node(EventKind::OtherPrograms, 0, span) };
+    let sentence = "other programs took 87% of the processor time for 10.0 s of the 10.0 s";
+
+    let slow = MadeUp { usual_ms: Some(20), events: vec![busy(0..10_000)], ..MadeUp::default() };
+    assert!(slow.story().sentences.iter().any(|said| said == sentence), "{:?}", slow.story().sentences);
+    assert_eq!(slow.named(), BTreeSet::new());
+
+    for other in [MadeUp { usual_ms: None, ..slow.clone() }, MadeUp { events: vec![busy(0..1_000)], ..slow }] {
+        assert!(!other.story().sentences.concat().contains("other programs"));
+    }
 }
 
 #[test]

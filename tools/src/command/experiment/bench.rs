@@ -6,7 +6,6 @@ use std::io::IsTerminal as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::time::Instant;
 
 use anyhow::{Context, Error, Result, ensure};
 use clap::{Args, Subcommand};
@@ -21,14 +20,13 @@ use ringraft_load::workload::number_of;
 use ringraft_tools::local_cluster::{Http, LocalCluster, Shape};
 use ringraft_tools::{admin, credentials, greeting, output};
 
-use super::compare::{self, Compare};
-use super::scenario::{self, Scenario};
-use super::suite::{self, Suite};
+use super::suite::{self, Name, Suite};
 use super::sweep::{self, Sweep};
 use super::testbed::{self, Testbed, measure_secured, once};
+use super::turns::compare::{self, Compare};
 use super::turns::{self, Turns};
 use super::unused_flags::{self, RunKind};
-use super::{idle, interrupt, reports};
+use super::{interrupt, reports};
 use crate::command::machine::doctor;
 use crate::command::shared::client::runtime;
 use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome, SUCCESS, Usage};
@@ -58,25 +56,21 @@ pub(crate) struct Bench {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=i64::from(SHARDS_MAX)), help_heading = "Local cluster")]
     shards: u16,
     /// Secure the temporary cluster: all connections use TLS
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with = "endpoints")]
     secure: bool,
-    /// Measure what clients notice while the temporary cluster grows from three nodes to seven, shrinks back to three,
-    /// and replaces a node whose disk was wiped: failed operations and latency of each step
+    /// Run `grow` of the suite with this load: nodes join, leave and are replaced
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "nodes", "start_at"])]
     grow: bool,
-    /// Measure what clients notice while a node is paused for 30 s and catches up, and while a node is killed and
-    /// restarted: failed operations and latency of each step
+    /// Run `outage` of the suite with this load: a follower is paused, and one is killed
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "start_at"])]
     outage: bool,
-    /// Write all --keys, then measure what clients notice during snapshots, a backup, a mass expiry, a first list, the
-    /// return of a follower and a rolling restart: failed operations and latency of each step
+    /// Run `background` of the suite with this load: snapshots, a backup, a mass expiry, restarts
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "etcd", "redis", "valkey", "grow", "outage", "idle", "nodes", "start_at", "workload", "deletes", "operations"])]
     background: bool,
     /// With --background, the nodes run this ringraft binary, such as an older release [default: this one]
     #[arg(long, value_name = "FILE", help_heading = "Local cluster", requires = "background")]
     binary: Option<PathBuf>,
-    /// Send no load; measure the processor time of idle groups, and how soon all groups have a leader after the first
-    /// start and after a restart of all nodes
+    /// Run `idle` of the suite: the processor time of idle groups, and how soon all have a leader
     #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal", "start_at", "threads", "verify", "workload", "fail_if"])]
     idle: bool,
     /// More arguments for every node of the temporary cluster, after `--`
@@ -114,6 +108,17 @@ struct Merge {
 }
 
 impl Bench {
+    /// The benchmark of the suite that a flag names.
+    fn benchmark(&self) -> Option<Name> {
+        let flags = [
+            (self.grow, Name::Grow),
+            (self.outage, Name::Outage),
+            (self.background, Name::Background),
+            (self.idle, Name::Idle),
+        ];
+        flags.into_iter().find_map(|(is_given, name)| is_given.then_some(name))
+    }
+
     /// The temporary cluster that this load asks for.
     pub(super) fn shape(&self) -> Result<Shape> {
         let protocol = self.load.protocol;
@@ -159,11 +164,10 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         }
         None => {}
     }
-    let scenario = arguments.grow.then_some(Scenario::Grow).or(arguments.outage.then_some(Scenario::Outage));
-    let scenario = scenario.or(arguments.background.then_some(Scenario::Background));
-    let kind = match scenario {
+    let benchmark = arguments.benchmark();
+    let kind = match benchmark {
+        Some(Name::Idle) => RunKind::Idle,
         Some(_) => RunKind::Steps,
-        None if arguments.idle => RunKind::Idle,
         None => RunKind::Load,
     };
     let load = &prepared(arguments, kind)?;
@@ -174,19 +178,8 @@ pub(crate) fn run(arguments: &Bench) -> Result<CommandOutcome> {
         }
         Testbed::start(arguments.dir.as_deref(), arguments.binary.as_deref(), &arguments.shape()?, &stop)
     };
-    if let Some(scenario) = scenario {
-        scenario::prepare_output(scenario, load)?;
-        let mut testbed = start()?;
-        let outcome = scenario::run(scenario, load, &mut testbed);
-        testbed.stop()?;
-        return outcome;
-    }
-    if arguments.idle {
-        let started = Instant::now();
-        let mut testbed = start()?;
-        let measured = idle::run(load, &mut testbed, started);
-        testbed.stop()?;
-        return measured.map(|()| SUCCESS);
+    if let Some(name) = benchmark {
+        return suite::run_alone(name, load, start()?);
     }
     if let Some(dir) = &load.output {
         ringraft_bench::prepare_output(dir).map_err(once)?;
@@ -219,13 +212,18 @@ pub(super) fn prepared(bench: &Bench, kind: RunKind) -> Result<Arguments> {
     }
     load.warnings.extend(testbed::other_cluster(bench.dir.as_deref()).filter(|_| load.needs_cluster()));
     for rival in load.systems().into_iter().filter(|system| *system != TargetName::Ringraft) {
-        eprintln!(
-            "ringraft: the load writes keys that begin with {KEY_PREFIX} into {}. They stay there.",
-            rival.name()
-        );
+        eprintln!("ringraft: the load writes {} into {}. They stay there.", written_keys(&load), rival.name());
     }
     load.warnings.iter().for_each(|warning| eprintln!("ringraft: {warning}"));
     Ok(load)
+}
+
+fn written_keys(load: &Arguments) -> String {
+    if load.commands.is_empty() {
+        format!("keys that begin with {KEY_PREFIX}")
+    } else {
+        "the keys of its commands".to_owned()
+    }
 }
 
 /// Saves and prints the report. It is printed even if saving fails.
@@ -263,7 +261,7 @@ fn in_cluster_of_others(bench: &Arguments, stop: &AtomicBool) -> Result<(Ended, 
     }
     if is_ringraft {
         let afterwards = if is_cleaned { "It deletes them afterwards" } else { "They stay there" };
-        eprintln!("ringraft: the load writes keys that begin with {KEY_PREFIX} into this cluster. {afterwards}.");
+        eprintln!("ringraft: the load writes {} into this cluster. {afterwards}.", written_keys(bench));
     }
 
     let mut load = bench.clone();

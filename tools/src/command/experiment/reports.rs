@@ -13,11 +13,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
-use ringraft_bench::{hidden_in_message, in_turns};
+use ringraft_bench::hidden_in_message;
+use ringraft_tools::credentials;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::interrupt;
+use crate::command::shared::variables::CREDENTIALS;
 
 /// The figures of one system; names and units are those of `ringraft bench --json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -34,6 +36,15 @@ pub(super) struct System {
     pub(super) warnings: Vec<String>,
     #[serde(skip)]
     pub(super) is_generator_bound: bool,
+    /// The length of the run's window.
+    #[serde(default)]
+    pub(super) duration_s: f64,
+    /// Says that the server has refused operations, and why.
+    #[serde(default, skip_serializing)]
+    pub(super) refused: Option<String>,
+    /// Its version, its nodes and its load in words.
+    #[serde(skip)]
+    pub(super) shape: String,
 }
 
 impl System {
@@ -41,10 +52,31 @@ impl System {
     pub(super) fn all_of(report: &Value) -> Result<Vec<Self>> {
         let read = |system: &Value| {
             let is_generator_bound = system["generator"]["limit"].is_string();
-            Ok(Self { warnings: own_caveats(system), is_generator_bound, ..Self::deserialize(system)? })
+            Ok(Self {
+                warnings: own_caveats(system),
+                is_generator_bound,
+                shape: shape_of(system),
+                ..Self::deserialize(system)?
+            })
         };
         std::iter::once(report).chain(items(&report["rivals"])).map(read).collect()
     }
+}
+
+/// For example `3 node(s), 6 group(s), shards=2, protocol redis, values of 128 bytes`. What is not known is left out.
+fn shape_of(system: &Value) -> String {
+    let number = |key: &str| system[key].as_u64().filter(|number| *number > 0);
+    let setting = |key: &str| Some(format!("{key}={}", system["settings"][key].as_str()?));
+    let parts = [
+        setting("version"),
+        number("nodes").map(|nodes| format!("{nodes} node(s)")),
+        number("groups").map(|groups| format!("{groups} group(s)")),
+        setting("shards"),
+        setting("tls"),
+        system["protocol"].as_str().map(|protocol| format!("protocol {protocol}")),
+        number("value_bytes").map(|bytes| format!("values of {bytes} bytes")),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
 fn items(array: &Value) -> impl Iterator<Item = &Value> {
@@ -89,6 +121,7 @@ pub(super) fn output(command: &mut Command, label: &str, stop: &AtomicBool) -> R
     if !live_line.is_hidden() {
         live_line.enable_steady_tick(Duration::from_millis(250));
     }
+    command.envs(credentials::own_path().map(|path| (CREDENTIALS, path)));
     let output = interrupt::output(command);
     live_line.finish_and_clear();
     let output = output?;
@@ -120,22 +153,6 @@ pub(super) fn run(binary: &Path, arguments: &[String], label: &str, stop: &Atomi
         hidden_in_message(String::from_utf8_lossy(&output.stderr).trim())
     );
     systems.map(Some).context("its report is not understood")
-}
-
-/// Runs the rivals in turns, until all rounds are done or a run is stopped. Returns each rival's results of the
-/// complete rounds.
-pub(super) fn whole_rounds<T>(
-    rivals: usize,
-    rounds: u32,
-    mut run: impl FnMut(u32, usize) -> Result<Option<T>>,
-) -> Result<Vec<Vec<T>>> {
-    let mut goes_on = true;
-    let results = in_turns(rivals, rounds, |round, rival| {
-        if goes_on { run(round, rival).inspect(|result| goes_on = result.is_some()) } else { Ok(None) }
-    })?;
-    let whole = results.iter().map(|own| own.iter().flatten().count()).min().unwrap_or(0);
-    ensure!(whole > 0, "stopped in round 1 of {rounds}");
-    Ok(results.into_iter().map(|own| own.into_iter().flatten().take(whole).collect()).collect())
 }
 
 /// Makes a directory for results, unless it has this report already.

@@ -10,14 +10,15 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use clap::Args;
 use ringraft_bench::{duration, hidden_words, with_credentials_of};
 use ringraft_load::figures::time;
+use ringraft_tools::status;
 
-use self::curve::{Curve, Point};
+use self::curve::{Curve, Point, Setting};
 use self::search::Showing;
 use super::reports::{self, System};
 use crate::command::shared::outcome::Usage;
@@ -40,6 +41,8 @@ Examples:
       the curve of a temporary cluster, in rounds of 30 s
   ringraft bench sweep --search -- --endpoints 10.0.0.1:7100
       how much that cluster can take with a p99 of at most 10 ms
+  ringraft bench sweep --search -- --endpoints 10.0.0.1:7100 --command '3 GET page:__key__' --command 'INCR hits:__key__'
+      the same for your own mix of Redis commands
   ringraft bench sweep --rates 1000,10000,100000 --output results -- --duration 10s --nodes 5
       three rates for a cluster of five nodes; figures and plots go to the directory results
   ringraft bench sweep -- --duration 10s --redis 127.0.0.1:6379
@@ -86,8 +89,12 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     }
     let own = std::env::current_exe().context("cannot find the path of this program")?;
     let shown = hidden_words(bench_arguments);
-    let mut curve =
-        Curve { bench_arguments: &shown, p99_limit_us: arguments.limit.as_micros().try_into()?, ..Curve::default() };
+    let mut curve = Curve {
+        bench_arguments: &shown,
+        setting: setting(bench_arguments),
+        p99_limit_us: arguments.limit.as_micros().try_into()?,
+        ..Curve::default()
+    };
     let duration = arguments.search.then(|| probe_duration(bench_arguments)).transpose().map_err(Usage::of)?;
     let mut loads = if arguments.search { each_system(bench_arguments) } else { vec![bench_arguments.clone()] }
         .into_iter()
@@ -117,6 +124,26 @@ pub(super) fn run(arguments: &Sweep, stop: &AtomicBool) -> Result<()> {
     measured.and(written)
 }
 
+/// When and where a sweep runs, and the release of the cluster if that is a running one and tells it.
+fn setting(bench_arguments: &[String]) -> Setting {
+    let endpoints = split_flags(bench_arguments, &["--endpoints"]).1;
+    let is_gateway = split_flags(bench_arguments, &["--protocol"]).1.iter().any(|(_, it)| it == "http" || it == "grpc");
+    let first = endpoints.first().and_then(|(_, list)| list.split(',').next());
+
+    let version = env!("CARGO_PKG_VERSION");
+    let cluster_release = match first {
+        None => Some(version.to_owned()),
+        Some(_) if is_gateway => None,
+        Some(address) => status::shard(address).ok().map(|shard| shard.release),
+    };
+    Setting {
+        started_utc: ringraft_access::rfc3339(SystemTime::now()),
+        version,
+        cluster_release,
+        host: ringraft_bench::host::facts(&BTreeSet::new()),
+    }
+}
+
 /// A `ringraft bench` command line without its `--rate`.
 struct SweptLoad<'a> {
     binary: &'a Path,
@@ -135,6 +162,11 @@ impl SweptLoad<'_> {
         let systems = reports::run(self.binary, &words, &label, self.stop)
             .with_context(|| format!("the run of {} with {rate} operations/s failed", self.binary.display()))?
             .with_context(|| format!("stopped at {rate} operations/s"))?;
+
+        // A load that is refused would be refused at any rate, so its runs say nothing about the capacity.
+        if let Some(refused) = systems.iter().find_map(|system| system.refused.as_ref()) {
+            bail!("at {rate} operations/s, {refused}");
+        }
         Ok(systems.into_iter().map(|system| System { target: system.target + self.suffix, ..system }).collect())
     }
 }

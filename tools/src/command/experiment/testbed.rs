@@ -33,6 +33,8 @@ pub(super) struct Testbed<'a> {
     pub(super) cluster: LocalCluster,
     pub(super) dir: TempDir,
     pub(super) executable: PathBuf,
+    /// When its first process was started.
+    pub(super) started: Instant,
     /// The clock that all loads on this cluster share.
     pub(super) clock: MonotonicClock,
     /// The nodes' warnings about what the machine does not provide. Every report includes them.
@@ -65,10 +67,11 @@ impl<'a> Testbed<'a> {
             Some(binary) => binary.canonicalize().with_context(|| format!("cannot find {}", binary.display()))?,
             None => std::env::current_exe().context("cannot find the path of this program")?,
         };
+        let started = Instant::now();
         let mut cluster = LocalCluster::create(dir.path(), &executable, Lifetime::Tied, shape)?;
         cluster.start()?;
         let caveats = cluster.wait_until_serving(START_TIMEOUT)?.caveats();
-        Ok(Self { cluster, dir, executable, clock: MonotonicClock::start(), caveats, stop })
+        Ok(Self { cluster, dir, executable, started, clock: MonotonicClock::start(), caveats, stop })
     }
 
     pub(super) fn stop(mut self) -> Result<()> {
@@ -182,7 +185,9 @@ pub(super) fn measure_secured(
     // Each thread of the generator has a socket to every shard, which can exceed the usual 1,024 open files.
     raise_limit(Resource::Nofile);
 
-    load.bench.tls = credentials::tls_of(&cluster.endpoints);
+    // The credentials of a local cluster are known by its native addresses, also if the load goes to its gateways.
+    load.bench.tls =
+        credentials::tls_of(if cluster.watched.is_empty() { &cluster.endpoints } else { &cluster.watched });
     measure(&load, cluster, clock, signals).map_err(once)
 }
 

@@ -1,19 +1,20 @@
-//! `ringraft bench turns`: compares any commands that print figures, as `compare` does with two builds.
+//! `ringraft bench turns`: compares any commands that print figures. `compare` is its preset for two builds.
 
+pub(super) mod compare;
+mod contest;
 mod plot;
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::{Command, Output};
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::Args;
+use ringraft_bench::hidden_line;
 use ringraft_bench::page::Grid;
-use ringraft_bench::{MedianRatio, hidden_in_message, hidden_line};
 use ringraft_load::figures::median;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use self::contest::{Contender, Contest, ContestArgs, WITHHELD};
 use self::plot::Axis;
 use super::reports;
 use crate::command::shared::outcome::Usage;
@@ -22,7 +23,7 @@ use crate::command::shared::outcome::Usage;
 const CHANCE_MAX: f64 = 0.05;
 /// The minimum number of rounds for a 95% interval. With fewer, even the full range of the ratios misses the true
 /// median more often.
-const ROUNDS_MIN: u32 = 6;
+const ROUNDS_MIN: usize = 6;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -57,26 +58,8 @@ pub(crate) struct Turns {
     /// Print one JSON object, with all reports and the ratios of every pair
     #[arg(long)]
     json: bool,
-}
-
-fn figure(report: &Value, path: &str) -> Option<f64> {
-    report.pointer(&format!("/{}", path.replace('.', "/")))?.as_f64()
-}
-
-fn report_of(output: &Output, figures: &[String]) -> Result<Value> {
-    ensure!(
-        output.status.success(),
-        "{}: {}",
-        output.status,
-        hidden_in_message(String::from_utf8_lossy(&output.stderr).trim())
-    );
-    let printed = String::from_utf8_lossy(&output.stdout);
-    let last = printed.trim_end().lines().last().unwrap_or_default();
-    let report = serde_json::from_str(last).context("its last line is not JSON")?;
-    for path in figures {
-        figure(&report, path).with_context(|| format!("its JSON has no number at {path}"))?;
-    }
-    Ok(report)
+    #[command(flatten)]
+    contest: ContestArgs,
 }
 
 /// Checks before the first round that the plots can be drawn, and that they replace no file.
@@ -97,64 +80,68 @@ fn prepare_plots(turns: &Turns) -> Result<()> {
 }
 
 /// The values of one figure: for each command, those of its rounds.
-fn values_of(reports: &[Vec<Value>], path: &str) -> Vec<Vec<f64>> {
-    let of_command = |rounds: &Vec<Value>| rounds.iter().filter_map(|report| figure(report, path)).collect();
-    reports.iter().map(of_command).collect()
+fn values_of(contest: &Contest, path: &str) -> Vec<Vec<f64>> {
+    (0..contest.reports.len()).map(|command| contest.values(command, path).unwrap_or_default()).collect()
 }
 
-fn write_plots(turns: &Turns, reports: &[Vec<Value>]) -> Result<()> {
+fn write_plots(turns: &Turns, contest: &Contest) -> Result<()> {
     let (Some(axis), Some(dir)) = (&turns.over, &turns.output) else { return Ok(()) };
 
     for path in &turns.figure {
-        let chart = plot::chart(axis, path, &values_of(reports, path));
+        let chart = plot::chart(axis, path, &values_of(contest, path));
         reports::write(dir, &plot::file_name(path), &chart.svg()?)?;
     }
     Ok(())
 }
 
-pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
-    let split = |command: &String| {
-        let words = shlex::split(command).filter(|words| !words.is_empty());
-        let command = hidden_line(command);
-        words.ok_or_else(|| Usage::of(format!("the command `{command}` is empty, or has a quote that is not closed")))
-    };
-    let commands = turns.commands.iter().map(split).collect::<Result<Vec<_>, _>>()?;
-    let shown: Vec<String> = turns.commands.iter().map(|command| hidden_line(command)).collect();
-    prepare_plots(turns)?;
+fn contender(command: &str) -> Result<Contender, Usage> {
+    let shown = hidden_line(command);
+    match shlex::split(command).as_deref() {
+        Some([program, arguments @ ..]) => {
+            Ok(Contender { shown, program: program.into(), arguments: arguments.to_vec(), has_own_group: false })
+        }
+        _ => Err(Usage::of(format!("the command `{shown}` is empty, or has a quote that is not closed"))),
+    }
+}
 
-    let reports = reports::whole_rounds(commands.len(), turns.rounds, |round, index| {
-        let turn = format!("round {} of {}: {}", round + 1, turns.rounds, shown[index]);
-        eprintln!("{turn}");
-        let output = reports::output(Command::new(&commands[index][0]).args(&commands[index][1..]), "running", stop);
-        output.and_then(|output| output.map(|output| report_of(&output, &turns.figure)).transpose()).context(turn)
-    })?;
-    let rounds = reports[0].len() as u32;
+pub(super) fn run(turns: &Turns, stop: &AtomicBool) -> Result<()> {
+    let contenders = turns.commands.iter().map(|command| contender(command)).collect::<Result<Vec<_>, _>>()?;
+    prepare_plots(turns)?;
+    let contest = Contest::run(&contenders, turns.rounds, &turns.figure, turns.contest, stop)?;
+
     let (mut figures, mut text) = (json!({}), Vec::new());
     for path in &turns.figure {
-        let values = values_of(&reports, path);
-        let interval = if rounds < ROUNDS_MIN { "range" } else { "95% interval" };
+        let interval = if contest.rounds() < ROUNDS_MIN { "range" } else { "95% interval" };
         let (mut grid, mut each) = (Grid::new([path, "median", "/ the first", interval]), Vec::new());
-        for (command, own) in shown.iter().zip(&values) {
-            let over = |other: &Vec<f64>| MedianRatio::of(std::iter::zip(own.clone(), other.clone()), CHANCE_MAX);
-            let (middle, over) = (median(own.clone()).unwrap_or_default(), values.iter().map(over).collect::<Vec<_>>());
-            let ratio =
-                over[0].map(|it| [format!("{:.2}", it.ratio), format!("{:.2} to {:.2}", it.ratio_low, it.ratio_high)]);
+
+        for (own, values) in values_of(&contest, path).into_iter().enumerate() {
+            let middle = median(values).unwrap_or_default();
+            let over: Vec<_> =
+                (0..contenders.len()).map(|other| contest.ratio([own, other], path, CHANCE_MAX)).collect();
+
+            let ratio = match over[0] {
+                Some(it) => [format!("{:.2}", it.ratio), format!("{:.2} to {:.2}", it.ratio_low, it.ratio_high)],
+                None if contest.is_withheld([own, 0], path) => [String::new(), WITHHELD.to_owned()],
+                None => Default::default(),
+            };
             let shown = if middle < 100.0 { format!("{middle:.2}") } else { format!("{middle:.0}") };
-            grid.row([command.clone(), shown].into_iter().chain(ratio.unwrap_or_default()));
+            grid.row([contenders[own].shown.clone(), shown].into_iter().chain(ratio));
             each.push(json!({ "median": middle, "over": over }));
         }
         figures[path] = each.into();
         text.push(grid.text());
     }
-    for (command, reports) in shown.iter().zip(&reports) {
-        let warnings: BTreeSet<String> = reports.iter().flat_map(reports::caveats).collect();
-        text.extend(warnings.iter().map(|warning| format!("warning: {command}: {warning}")));
+    for (own, Contender { shown, .. }) in contenders.iter().enumerate() {
+        text.extend(contest.warnings(own).iter().map(|warning| format!("warning: {shown}: {warning}")));
     }
 
     // The figures are printed even if their plots cannot be written.
-    let written = write_plots(turns, &reports);
-    let all = json!({ "commands": shown, "figures": figures, "reports": reports });
+    let written = write_plots(turns, &contest);
+    let shown: Vec<&str> = contenders.iter().map(|contender| contender.shown.as_str()).collect();
+    let all = json!({ "commands": shown, "figures": figures, "reports": contest.reports });
     println!("{}", if turns.json { all.to_string() } else { text.join("\n") });
-    ensure!(rounds == turns.rounds, "stopped after {rounds} of {} rounds", turns.rounds);
+
+    let rounds = contest.rounds();
+    ensure!(rounds == turns.rounds as usize, "stopped after {rounds} of {} rounds", turns.rounds);
     written
 }

@@ -16,7 +16,8 @@ pub(super) enum RunKind {
 }
 
 /// The flags that describe a load, or its report. `--idle` refuses some others.
-const LOAD_FLAGS: [&str; 21] = [
+const LOAD_FLAGS: [&str; 22] = [
+    "commands",
     "rate",
     "arrivals",
     "clients",
@@ -66,8 +67,11 @@ pub(super) fn warnings(load: &Arguments, kind: RunKind) -> Vec<String> {
     ];
     let warning = |id: &String| {
         let (.., reason) = rules.iter().find(|(applies, ids, _)| *applies && ids.contains(&id.as_str()))?;
-        let flag =
-            if id == "node_arguments" { "what follows `--`".to_owned() } else { format!("--{}", id.replace('_', "-")) };
+        let flag = match id.as_str() {
+            "node_arguments" => "what follows `--`".to_owned(),
+            "commands" => "--command".to_owned(),
+            id => format!("--{}", id.replace('_', "-")),
+        };
         Some(format!("{flag} has no effect {reason}"))
     };
     load.given.iter().filter_map(warning).collect()

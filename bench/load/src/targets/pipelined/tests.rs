@@ -43,7 +43,8 @@ fn put(target: &mut PipelinedTarget<RedisWire>, link: u64) -> Option<Result<Obse
 fn other_links_go_on_while_one_is_mended() {
     let [good, bad] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let addresses = [&good, &bad].map(|listener| listener.local_addr().unwrap());
-    let mut target = PipelinedTarget::open(RedisWire, &addresses, 2, MonotonicClock::start()).unwrap();
+    let mut target =
+        PipelinedTarget::open(RedisWire, &addresses, Greeting::default(), 2, MonotonicClock::start()).unwrap();
     answer_all(good);
     // The second server hangs up and stops accepting, so new connections to it stay pending.
     SockRef::from(&bad).listen(0).unwrap();
@@ -111,7 +112,9 @@ fn put_many(target: &mut impl LoadTarget, count: u64) -> Vec<Result<Observation,
 #[test]
 fn a_pool_has_one_request_on_each_connection() {
     let (listener, address) = listen();
-    let mut target = PipelinedTarget::open(RedisWire, &[address], 1, MonotonicClock::start()).unwrap().into_pool(3);
+    let mut target = PipelinedTarget::open(RedisWire, &[address], Greeting::default(), 1, MonotonicClock::start())
+        .unwrap()
+        .into_pool(3);
     drop(listener.accept().unwrap());
     answer_all(listener);
     assert_eq!(put_many(&mut target, 1), [Err(ErrorKind::Disconnected)]);
@@ -176,7 +179,8 @@ fn a_write_ends_as_the_wait_for_its_replicas_does() {
         },
         _ => Some(String::from("+OK")),
     });
-    let mut target = PipelinedTarget::open(RedisWire, &[address], 1, MonotonicClock::start()).unwrap();
+    let mut target =
+        PipelinedTarget::open(RedisWire, &[address], Greeting::default(), 1, MonotonicClock::start()).unwrap();
     assert!(target.wait_for_replicas(2).unwrap_err().to_string().contains("only 1 replica"));
     target.wait_for_replicas(1).unwrap();
     for result in [Ok(Observation::Written), Err(ErrorKind::OutcomeUnknown), Err(ErrorKind::Disconnected)] {
@@ -292,7 +296,7 @@ fn a_new_connection_takes_requests_only_after_its_login() {
     });
     let login = Some(Login { user: None, password: Secret::new("secret").unwrap() });
     let greeting = Greeting::new(&Access { login, ..Access::default() }, "localhost:1", address);
-    let mut target = PipelinedTarget::open_with(RedisWire, &[address], greeting, 1, MonotonicClock::start()).unwrap();
+    let mut target = PipelinedTarget::open(RedisWire, &[address], greeting, 1, MonotonicClock::start()).unwrap();
 
     for result in [Ok(Observation::Written), Err(ErrorKind::Disconnected), Ok(Observation::Written)] {
         assert_eq!(put_many(&mut target, 1), [result]);
@@ -326,7 +330,14 @@ fn serve_http(listener: TcpListener, requests_max: usize, announces: bool) -> Ar
 }
 
 fn http_target(address: SocketAddr) -> RingraftHttpTarget {
-    RingraftHttpTarget::connect(&[address.to_string()], 1, Consistency::Linearizable, MonotonicClock::start()).unwrap()
+    RingraftHttpTarget::connect(
+        &[address.to_string()],
+        &ringraft_net::tls::Tls::default(),
+        1,
+        Consistency::Linearizable,
+        MonotonicClock::start(),
+    )
+    .unwrap()
 }
 
 #[test]

@@ -12,7 +12,7 @@ use ringraft_load::samples::first_success_after;
 use serde::Serialize;
 use serde_json::json;
 
-use super::Suite;
+use super::Plan;
 use super::section::{self, Section, seconds};
 use crate::command::experiment::testbed::{TIMEOUT, Testbed};
 
@@ -45,9 +45,9 @@ struct FailoverRound {
 }
 
 /// Runs the benchmark.
-pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let rounds = suite.rounds;
-    let mut load = suite.load();
+pub(super) fn run(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let rounds = plan.rounds;
+    let mut load = plan.load.clone();
     load.bench.timeout = Duration::from_secs(30);
     let cluster = testbed.described(load.protocol);
     let (ended, kills) = testbed.measure_during(&load, &cluster, |testbed| {

@@ -3,13 +3,13 @@
 use anyhow::Result;
 use ringraft_bench::{Arguments, BenchArgs};
 
-use super::Suite;
+use super::Plan;
 use super::section::{self, Section};
 use crate::command::experiment::testbed::Testbed;
 
 /// Puts.
-pub(super) fn write(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = suite.load();
+pub(super) fn write(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let load = plan.load.clone();
     let about = format!(
         "{} over {} keys; acknowledged when a majority has flushed.",
         pace(&format!("puts of {} bytes", load.value_size), &load),
@@ -19,8 +19,8 @@ pub(super) fn write(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section>
 }
 
 /// Linearizable gets.
-pub(super) fn read(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let mut load = suite.load();
+pub(super) fn read(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = plan.load.clone();
     load.bench.read_percent = 100;
     let about = format!(
         "{} over {} keys, all of which were written before; every value is verified. Linearizable: the leader asks a majority.",
@@ -31,8 +31,8 @@ pub(super) fn read(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> 
 }
 
 /// Deletes of keys that exist.
-pub(super) fn delete(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let mut load = suite.load();
+pub(super) fn delete(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = plan.load.clone();
     // One key for each scheduled operation.
     let seconds = (load.warmup + load.duration).as_secs_f64();
     let keys = ((load.rate as f64 * seconds).ceil() as u64 + 1).max(1);

@@ -1,6 +1,9 @@
-//! `ringraft bench suite`: runs six benchmarks, each on its own local cluster, and writes one combined report.
+//! The benchmarks that do more than one load: one list, each of whose entries gives a [`Section`].
 //!
-//! Invariants: loads are open loops, and latency counts from the intended start. The files of earlier benchmarks are
+//! `ringraft bench suite` runs several, each on its own local cluster, and writes one combined report. A flag such as
+//! `ringraft bench --grow` runs one, with any load and cluster.
+//!
+//! Invariants: latency counts from the intended start. The files of earlier benchmarks are
 //! kept if a later one fails. The exit code is 1 if any benchmark's checks fail.
 //!
 //! ```text
@@ -8,16 +11,20 @@
 //!   at the end:     all sections ──▶ DIR/suite.json, DIR/suite.html, standard output
 //! ```
 
+mod background;
 mod failover;
+mod idle;
 mod latency;
+mod outage;
 mod section;
 mod slow_follower;
 mod stale;
+mod steps;
 
 use std::fs;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
@@ -26,16 +33,19 @@ use ringraft_bench::page::{Block, Page};
 use ringraft_bench::{Arguments, duration};
 use ringraft_tools::local_cluster::{Http, Shape};
 use serde_json::{Map, Value, json};
-use tracing_subscriber::fmt::format::Writer;
-use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 
 use self::section::Section;
 use super::reports::write;
 use super::testbed::{Testbed, other_cluster};
+use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
+
+/// The defaults of `--rounds` and `--absence`.
+const ROUNDS: u32 = 5;
+const ABSENCE: Duration = Duration::from_secs(10);
 
 const EXAMPLES: &str = "\
 Examples:
-  ringraft bench suite                                            all six, about three minutes
+  ringraft bench suite                                            the first six, about three minutes
   ringraft bench suite write_latency read_latency --rate 10000 --duration 30s
   ringraft bench suite failover_time --rounds 20 --out results
   ringraft bench suite slow_follower_recovery --absence 30s
@@ -49,7 +59,7 @@ Exit code 0: no operation failed, every read was as fresh as required, and every
 /// The benchmarks, in the order in which they run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 #[value(rename_all = "snake_case")]
-enum Name {
+pub(super) enum Name {
     /// Puts at a fixed rate
     WriteLatency,
     /// Linearizable gets at a fixed rate
@@ -62,26 +72,74 @@ enum Name {
     StaleReads,
     /// A follower that was paused, and one that was killed, catch up under load
     SlowFollowerRecovery,
+    /// Nodes join, leave and are replaced under load
+    Grow,
+    /// A follower is paused for 30 s, and one is killed, under load
+    Outage,
+    /// Snapshots, a backup, a mass expiry and restarts under load
+    Background,
+    /// The processor time of idle groups, and how soon all have a leader
+    Idle,
+}
+
+/// What a benchmark is given beside its cluster.
+struct Plan {
+    load: Arguments,
+    /// How often the leader is killed.
+    rounds: u32,
+    /// How long a follower is away.
+    absence: Duration,
 }
 
 impl Name {
-    fn run(self, suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
+    fn run(self, plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
         match self {
-            Self::WriteLatency => latency::write(suite, testbed),
-            Self::ReadLatency => latency::read(suite, testbed),
-            Self::DeleteLatency => latency::delete(suite, testbed),
-            Self::FailoverTime => failover::run(suite, testbed),
-            Self::StaleReads => stale::run(suite, testbed),
-            Self::SlowFollowerRecovery => slow_follower::run(suite, testbed),
+            Self::WriteLatency => latency::write(plan, testbed),
+            Self::ReadLatency => latency::read(plan, testbed),
+            Self::DeleteLatency => latency::delete(plan, testbed),
+            Self::FailoverTime => failover::run(plan, testbed),
+            Self::StaleReads => stale::run(plan, testbed),
+            Self::SlowFollowerRecovery => slow_follower::run(plan, testbed),
+            Self::Grow => steps::run("grow", &steps::GROW, plan, testbed),
+            Self::Outage => steps::run("outage", &steps::OUTAGES, plan, testbed),
+            Self::Background => steps::run("background", &steps::BACKGROUND, plan, testbed),
+            Self::Idle => idle::run(plan, testbed),
         }
     }
 }
 
-/// Runs six benchmarks, each on its own temporary cluster; reports as text, JSON and one page with plots.
+/// Runs one benchmark with the load and the cluster of `ringraft bench`, and prints its result.
+pub(super) fn run_alone(name: Name, load: &Arguments, mut testbed: Testbed<'_>) -> Result<CommandOutcome> {
+    let section = name.run(&Plan { load: load.clone(), rounds: ROUNDS, absence: ABSENCE }, &mut testbed);
+    let common = [testbed.caveats.clone(), load.warnings.clone()].concat();
+    let stopped = testbed.stop();
+    let section = section?;
+
+    let warnings: Vec<String> = common.iter().cloned().chain(section.own_warnings(&common)).collect();
+    if load.json {
+        let mut all = section.to_json();
+        all["version"] = json!(env!("CARGO_PKG_VERSION"));
+        all["host"] = json!(section.host);
+        all["warnings"] = json!(warnings);
+        println!("{all}");
+    } else {
+        println!("{}", section_text(&section, warnings));
+    }
+
+    stopped?;
+    Ok(if section.has_violation { COMPARE_FAILED } else { CommandOutcome::of(section.problems.is_empty()) })
+}
+
+fn section_text(section: &Section, warnings: Vec<String>) -> String {
+    let blocks = section.all_blocks().into_iter().chain(warnings.into_iter().map(Block::Warning)).collect();
+    Page { title: "", blocks }.text()
+}
+
+/// Runs several benchmarks, each on its own temporary cluster; reports as text, JSON and one page with plots.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Suite {
-    /// Benchmarks to run [default: all]
+    /// Benchmarks to run [default: the first six]
     #[arg(value_enum, value_name = "NAME")]
     names: Vec<Name>,
     /// Operations per second; each is sent when it is due, even if the cluster is slow
@@ -100,10 +158,10 @@ pub(crate) struct Suite {
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     keys: u64,
     /// How often failover_time kills the leader
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    #[arg(long, value_name = "N", default_value_t = ROUNDS, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
     /// How long slow_follower_recovery stops the follower
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration::parse)]
+    #[arg(long, value_name = "TIME", default_value = format!("{ABSENCE:?}"), value_parser = duration::parse)]
     absence: Duration,
     /// Seed of the random keys, values and order
     #[arg(long, value_name = "N", default_value_t = 1)]
@@ -128,7 +186,7 @@ pub(crate) struct Suite {
 
 impl Suite {
     /// An open loop of puts, as the command line describes it.
-    fn load(&self) -> Arguments {
+    fn plan(&self) -> Plan {
         let mut load = Arguments::default();
         load.keeps_samples = true;
         load.bench.rate = self.rate;
@@ -137,7 +195,7 @@ impl Suite {
         load.bench.seed = self.seed;
         load.bench.value_size = self.value_size;
         load.bench.keys = self.keys;
-        load
+        Plan { load, rounds: self.rounds, absence: self.absence }
     }
 
     fn shape(&self) -> Shape {
@@ -155,7 +213,7 @@ impl Suite {
 
     /// The selected benchmarks in run order, without duplicates.
     fn chosen(&self) -> Vec<Name> {
-        let is_chosen = |name: &Name| self.names.is_empty() || self.names.contains(name);
+        let is_chosen = |name: &Name| self.names.contains(name) || (self.names.is_empty() && *name < Name::Grow);
         Name::value_variants().iter().copied().filter(is_chosen).collect()
     }
 }
@@ -187,7 +245,7 @@ pub(super) fn run(suite: &Suite, stop: &AtomicBool) -> Result<bool> {
     ensure!(!suite.duration.is_zero() && !suite.absence.is_zero(), "--duration and --absence must be longer than zero");
     fs::create_dir_all(&suite.out).with_context(|| format!("cannot make {}", suite.out.display()))?;
     let mut report = SuiteReport {
-        generated_utc: now_utc()?,
+        generated_utc: ringraft_access::rfc3339(SystemTime::now()),
         command: std::env::args().collect::<Vec<_>>().join(" "),
         host: HostFacts::default(),
         warnings: warnings().into_iter().chain(other_cluster(suite.dir.as_deref())).collect(),
@@ -225,26 +283,15 @@ fn one(name: Name, suite: &Suite, warnings: &mut Vec<String>, stop: &AtomicBool)
     let mut testbed = Testbed::start(suite.dir.as_deref(), None, &suite.shape(), stop)?;
     warnings.retain(|warning| !testbed.caveats.contains(warning));
     warnings.extend_from_slice(&testbed.caveats);
-    let section = name.run(suite, &mut testbed).with_context(|| format!("{label} gave no figures"))?;
+    let section = name.run(&suite.plan(), &mut testbed).with_context(|| format!("{label} gave no figures"))?;
     ensure!(!testbed.is_stopped(), "{label} was interrupted");
-    let own = section.caveats.iter().filter(|(_, text)| !testbed.caveats.contains(text));
-    let own: Vec<String> = own.map(|(load, text)| format!("{label}, {load}: {text}")).collect();
+    let own: Vec<String> = section.own_warnings(&testbed.caveats).map(|text| format!("{label}, {text}")).collect();
     warnings.extend_from_slice(&own);
-    let blocks = section
-        .all_blocks()
-        .into_iter()
-        .chain(testbed.caveats.iter().cloned().chain(own).map(Block::Warning))
-        .collect();
-    testbed.stop()?;
-    write(&suite.out, &format!("{label}.txt"), &(Page { title: "", blocks }.text() + "\n"))?;
-    Ok(section)
-}
 
-/// Now, as `2026-02-22T23:35:50.123456Z`.
-fn now_utc() -> Result<String> {
-    let mut text = String::new();
-    SystemTime.format_time(&mut Writer::new(&mut text)).context("cannot tell the time")?;
-    Ok(text)
+    let text = section_text(&section, [testbed.caveats.clone(), own].concat());
+    testbed.stop()?;
+    write(&suite.out, &format!("{label}.txt"), &(text + "\n"))?;
+    Ok(section)
 }
 
 fn warnings() -> Vec<String> {
@@ -311,17 +358,12 @@ mod tests {
 
     #[test]
     fn names_are_chosen_once_and_in_order() {
-        assert_eq!(parse(&[]).unwrap().chosen(), Name::value_variants());
+        assert_eq!(parse(&[]).unwrap().chosen(), Name::value_variants()[..6]);
+        assert_eq!(parse(&["idle", "grow"]).unwrap().chosen(), [Name::Grow, Name::Idle]);
         let some = parse(&["stale_reads", "write_latency", "stale_reads"]).unwrap();
         assert_eq!(some.chosen(), [Name::WriteLatency, Name::StaleReads]);
         assert!(parse(&["write-latency"]).is_err() && parse(&["--rate", "0"]).is_err());
         let with = parse(&["failover_time", "--", "--log-level", "debug"]).unwrap();
         assert_eq!(with.node_arguments, ["--log-level", "debug"]);
-    }
-
-    #[test]
-    fn the_time_is_in_utc() {
-        let now = now_utc().unwrap();
-        assert!(now.len() >= 20 && now.ends_with('Z') && now.as_bytes()[10] == b'T', "{now}");
     }
 }

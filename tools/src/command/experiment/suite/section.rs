@@ -19,6 +19,8 @@ pub(super) struct Section {
     about: String,
     /// Failed checks.
     pub(super) problems: Vec<String>,
+    /// Whether `--verify` has found replies that are not linearizable.
+    pub(super) has_violation: bool,
     /// The warnings of the benchmark's loads, each with the name of its load.
     pub(super) caveats: Vec<(String, String)>,
     /// Its tables and plots.
@@ -35,6 +37,7 @@ impl Section {
             name,
             about,
             problems: Vec::new(),
+            has_violation: false,
             caveats: Vec::new(),
             blocks: Vec::new(),
             figures: json!({}),
@@ -49,6 +52,12 @@ impl Section {
         all["problems"] = json!(self.problems);
         all["about"] = json!(self.about);
         all
+    }
+
+    /// The warnings of its loads, each after the name of its load, except the `common` ones.
+    pub(super) fn own_warnings(&self, common: &[String]) -> impl Iterator<Item = String> {
+        let own = self.caveats.iter().filter(|(_, text)| !common.contains(text));
+        own.map(|(load, text)| format!("{load}: {text}"))
     }
 
     /// Its name, its description, its problems, and its tables and plots.

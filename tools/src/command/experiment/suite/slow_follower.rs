@@ -15,9 +15,9 @@ use ringraft_load::samples::{self, OperationSample};
 use serde::Serialize;
 use serde_json::json;
 
-use super::Suite;
+use super::Plan;
+use super::outage::{Outage, OutageKind};
 use super::section::{self, Section, seconds};
-use crate::command::experiment::outage::{Outage, OutageKind};
 use crate::command::experiment::testbed::Testbed;
 
 const CALM: Duration = Duration::from_secs(2);
@@ -29,9 +29,9 @@ const LAG_TIME: Duration = Duration::from_millis(50);
 const LAG_MIN: u64 = 100;
 
 /// Runs the benchmark.
-pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let load = suite.load();
-    let away = suite.absence;
+pub(super) fn run(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let load = plan.load.clone();
+    let away = plan.absence;
     let lag_max = ((load.rate as f64 * LAG_TIME.as_secs_f64()) as u64).max(LAG_MIN);
     let cluster = testbed.described(load.protocol);
     let (ended, absences) = testbed.measure_during(&load, &cluster, |testbed| {

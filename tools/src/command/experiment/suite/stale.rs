@@ -20,7 +20,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::runtime::Builder;
 
-use super::Suite;
+use super::Plan;
 use super::section::{self, Section};
 use crate::command::experiment::testbed::Testbed;
 
@@ -50,8 +50,8 @@ struct ReadStaleness {
 }
 
 /// Runs the benchmark.
-pub(super) fn run(suite: &Suite, testbed: &mut Testbed<'_>) -> Result<Section> {
-    let mut load = suite.load();
+pub(super) fn run(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = plan.load.clone();
     load.bench.read_percent = 100;
     let mut measured = Vec::new();
     for kind in KINDS {

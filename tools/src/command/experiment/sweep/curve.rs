@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use ringraft_bench::KEEPS_UP;
+use ringraft_bench::host::HostFacts;
 use ringraft_bench::page::{Across, Block, Chart, Grid, Line, Page, Tile, Tone};
 use ringraft_load::figures::{count, time};
+use ringraft_net::excerpt::shell_word;
 use serde::Serialize;
 
 use super::search::{FAILURES_MIN, Showing};
@@ -42,8 +44,21 @@ impl Point {
     }
 }
 
+/// When, where and with what a sweep has run.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Setting {
+    pub(super) started_utc: String,
+    /// That of the generator.
+    pub(super) version: &'static str,
+    pub(super) cluster_release: Option<String>,
+    /// The machine of the generator.
+    pub(super) host: HostFacts,
+}
+
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Curve<'a> {
+    #[serde(flatten)]
+    pub(super) setting: Setting,
     pub(super) bench_arguments: &'a [String],
     pub(super) p99_limit_us: u64,
     /// The highest rate that each system sustains within the limit; absent if there is none.
@@ -91,10 +106,35 @@ impl Curve<'_> {
         let ratio_to = |name: &str| Some(self.own_limit(names[0])? / self.own_limit(name)?);
         self.ratios = names.iter().skip(1).filter_map(|name| Some(((*name).to_owned(), ratio_to(name)?))).collect();
 
-        self.verdict = confirmation.map(|length| {
+        self.verdict = confirmation.map(|planned| {
+            let length = self.judged_length().unwrap_or(planned);
             let each: Vec<String> = names.iter().map(|name| self.capacity(name, names[0])).collect();
             format!("With a p99 of at most {:?} over {length:?}, {}.", self.limit(), each.join("; "))
         });
+    }
+
+    /// The length of the runs on which the verdict of a search rests: the shortest that has confirmed a rate, or else the
+    /// shortest of all. A workload file may end a run early, and a search may end before any longer run.
+    fn judged_length(&self) -> Option<Duration> {
+        let confirms = |(point, system): &(&Point, &System)| {
+            point.confirms && self.highest_rate.get(&system.target) == Some(&point.rate)
+        };
+        let judged = runs(&self.points).filter(|run| self.highest_rate.is_empty() || confirms(run));
+        let shortest_s = judged.map(|(_, system)| system.duration_s).reduce(f64::min)?;
+        (shortest_s > 0.0).then(|| Duration::from_millis((shortest_s * 1e3).round() as u64))
+    }
+
+    /// The date, the machine, and the shape of each system.
+    fn notes(&self) -> Vec<String> {
+        let Setting { started_utc, version, cluster_release, host } = &self.setting;
+        let mut notes = vec![format!("{started_utc}; generator {version} on {}", host.summary())];
+
+        for name in names(&self.points) {
+            let Some((_, system)) = runs(&self.points).find(|(_, system)| system.target == name) else { continue };
+            let release = cluster_release.as_ref().filter(|_| name == "ringraft").map(|release| format!(" {release}"));
+            notes.push(format!("{name}{}: {}", release.unwrap_or_default(), system.shape));
+        }
+        notes
     }
 
     fn limit(&self) -> Duration {
@@ -261,8 +301,10 @@ pub(super) fn page(curve: &Curve<'_>, headline: Option<String>) -> Page {
             None => format!("{name} keeps a p99 of at most {limit:?} at none of these rates."),
         }));
     }
-    let mut blocks =
-        vec![Block::Note(format!("ringraft bench --rate N {}", curve.bench_arguments.join(" "))), Block::Tiles(tiles)];
+    let words: Vec<String> = curve.bench_arguments.iter().map(|word| shell_word(word)).collect();
+    let mut blocks = vec![Block::Note(format!("ringraft bench --rate N {}", words.join(" ")))];
+    blocks.extend(curve.notes().into_iter().map(Block::Note));
+    blocks.push(Block::Tiles(tiles));
     blocks.extend(headline.map(|sentence| Block::Verdict(Tone::Plain, sentence)));
     blocks.extend(curve.caveats().into_iter().map(Block::Warning));
     blocks.extend([latency(curve).into(), cpu(&curve.points).into(), Block::Table(grid)]);
@@ -286,6 +328,9 @@ mod tests {
             steal_percent: None,
             warnings: Vec::new(),
             is_generator_bound: false,
+            duration_s: 0.0,
+            refused: None,
+            shape: String::from("3 node(s), 6 group(s)"),
         };
         Point { rate, confirms: false, systems: vec![system] }
     }
@@ -321,6 +366,23 @@ mod tests {
             "With a p99 of at most 10µs over 3s, ringraft takes 30 ops/s; valkey takes 20 ops/s, so ringraft takes 1.50 \
              times as much."
         );
+    }
+
+    #[test]
+    fn the_page_names_its_setting_and_the_length_that_the_runs_really_had() {
+        let mut failed = [point(10, 10.0, 11.0), point(10, 10.0, 11.0)];
+        failed.iter_mut().for_each(|point| point.systems[0].duration_s = 1.0);
+        let mut curve = concluded(&failed, 10, Some(Duration::from_secs(3)));
+        assert!(curve.verdict.as_ref().unwrap().contains("over 1s, ringraft does not even"), "{:?}", curve.verdict);
+
+        curve.setting.started_utc = "2030-01-31T12:00:00Z".to_owned();
+        curve.setting.cluster_release = Some("0.1.4".to_owned());
+        let text = page(&curve, None).text();
+        assert!(text.contains("2030-01-31") && text.contains("ringraft 0.1.4: 3 node(s), 6 group(s)"), "{text}");
+
+        let mut cut_short = searched();
+        cut_short.iter_mut().for_each(|point| point.systems[0].duration_s = 2.5);
+        assert!(concluded(&cut_short, 10, Some(Duration::from_secs(3))).verdict.unwrap().contains("over 2.5s"));
     }
 
     fn assert_no_ratio(points: Vec<Point>, interrupted: bool, reason: &str) {

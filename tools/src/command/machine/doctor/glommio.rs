@@ -9,9 +9,11 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use glommio::io::DmaFile;
+use glommio::io::{DmaFile, OpenOptions};
+use ringraft_bench::scratch::Scratch;
 use ringraft_engine::config::NodeConfig;
 use ringraft_engine::host::{raise_limit, try_executors};
+use rustix::fs::OFlags;
 use rustix::process::Resource;
 
 use crate::command::shared::own_addresses;
@@ -29,10 +31,8 @@ pub(super) fn probe(node: &NodeConfig, dirs: &[PathBuf]) -> Result<()> {
     }
     let trial = async move || {
         for dir in dirs {
-            let path = dir.join(format!(".ringraft-doctor-{}", std::process::id()));
-            let result = write_and_read(&path).await;
-            let _ = std::fs::remove_file(&path);
-            result.map_err(|error| format!("{error:#}"))?;
+            let scratch = Scratch::create(&dir, "executor", OFlags::empty(), 0).map_err(|error| error.to_string())?;
+            write_and_read(&scratch.path).await.map_err(|error| format!("{error:#}"))?;
         }
         Ok(())
     };
@@ -51,7 +51,7 @@ fn is_running(node: &NodeConfig) -> bool {
 }
 
 async fn write_and_read(path: &Path) -> Result<()> {
-    let file = DmaFile::create(path).await.map_err(|error| anyhow!("cannot create a file: {error}"))?;
+    let file = OpenOptions::new().write(true).dma_open(path).await.map_err(|error| anyhow!("cannot open: {error}"))?;
     let mut buffer = file.alloc_dma_buffer(BLOCK_BYTES);
     buffer.as_bytes_mut().fill(7);
     let written = file.write_at(buffer, 0).await.map_err(|error| anyhow!("cannot write: {error}"))?;

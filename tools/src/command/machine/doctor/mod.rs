@@ -6,6 +6,7 @@
 mod directories;
 mod disk;
 mod glommio;
+mod interrupt;
 mod network;
 mod security;
 mod shards;
@@ -147,6 +148,7 @@ impl Finding {
 }
 
 pub(crate) fn run(arguments: &Doctor) -> Result<CommandOutcome> {
+    interrupt::remove_files_on_signals()?;
     let location = &arguments.location;
     let config = location.read()?;
     let node = location.settings(config.as_ref());

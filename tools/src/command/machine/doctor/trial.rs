@@ -24,13 +24,13 @@
 //!   durable by the node's flush method. Threads issue them, so that a trial also works without io_uring.
 //! - A log overlaps as many flushes as a shard may. A shard that overlaps fewer asks less of the disk than its trial.
 //! - Puts arrive on schedule, however slow the disk is. After the last put, each log begins at most one more flush.
-//! - The files have no name while a trial runs, so even a killed process leaves none of them behind.
+//! - The files keep their names while a trial runs, because btrfs does not flush a file without one.
 
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::{io, thread};
 
 use ringraft_bench::scratch::{BLOCK_BYTES, Scratch};
 use ringraft_engine::config::NodeConfig;
@@ -120,7 +120,6 @@ impl<'a> Logs<'a> {
         };
         let name = format!("log-{}", self.files.len());
         let scratch = Scratch::create(self.dir, &name, flags, FILE_BYTES / BLOCK_BYTES as u64)?;
-        fs::remove_file(&scratch.path)?;
         self.files.push(scratch);
         Ok(())
     }
@@ -247,17 +246,19 @@ mod tests {
     }
 
     #[test]
-    fn a_trial_flushes_every_put_and_shows_no_file() {
+    fn a_trial_flushes_every_put_to_files_with_names_and_leaves_none() {
         let dir = tempfile::tempdir().unwrap();
         for (method, block_bytes) in [(FlushMethod::Fdatasync, 4_096), (FlushMethod::DsyncWrite, 65_536)] {
             let mut logs = Logs::new(dir.path(), &NodeConfig { block_bytes, ..NodeConfig::default() }, method);
             let latencies_us = logs.trial(3, Duration::from_millis(20)).unwrap();
             assert_eq!((latencies_us.len(), latencies_us.contains(&0)), (200, false));
-            assert_eq!(dir.path().read_dir().unwrap().count(), 0);
+            assert_eq!(dir.path().read_dir().unwrap().count(), 3, "btrfs does not flush a file without a name");
 
             for log in &logs.files {
                 assert_eq!(log.file.metadata().unwrap().len(), FILE_BYTES, "a write never extends its file");
             }
+            drop(logs);
+            assert_eq!(dir.path().read_dir().unwrap().count(), 0);
         }
     }
 }

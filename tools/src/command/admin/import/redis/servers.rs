@@ -67,6 +67,7 @@ impl Servers {
             bail!(Usage::of("the source is the cluster that would be written to: name another one"));
         }
 
+        named.trust_nodes_of(&view);
         let mut masters = Vec::new();
         let mut owners = vec![0_usize; SLOTS.into()];
         for address in view.masters {
@@ -150,7 +151,7 @@ fn cluster_view(server: &mut RedisReader) -> Result<Option<ClusterView>> {
 /// What a master says about itself.
 fn own_view(master: &mut RedisReader) -> Result<ClusterView> {
     let view = cluster_view(master)?.unwrap_or_default();
-    Ok(ClusterView { masters: Vec::new(), names: Vec::new(), ..view })
+    Ok(ClusterView { masters: Vec::new(), names: Vec::new(), announced: Vec::new(), ..view })
 }
 
 /// Fails for a replica that may lack keys.

@@ -1,4 +1,4 @@
-//! A follower goes away, returns and catches up: the experiment of `bench --outage` and `slow_follower_recovery`.
+//! A follower goes away, returns and catches up: the experiment of `outage` and `slow_follower_recovery`.
 //!
 //! Invariant: a lag is the number of entries that are committed and that the follower has not applied, in all groups.
 
@@ -9,7 +9,7 @@ use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::status;
 use rustix::process::Signal;
 
-use super::testbed::Testbed;
+use crate::command::experiment::testbed::Testbed;
 
 /// How a follower goes away.
 #[derive(Clone, Copy, Debug)]

@@ -1,4 +1,4 @@
-//! The steps of `ringraft bench --background`. Each gives the nodes one kind of background work while the load runs.
+//! The steps of `background`. Each gives the nodes one kind of background work while the load runs.
 //!
 //! Invariant: a step uses only what the newest release offers, so that `--binary` can name it.
 
@@ -15,7 +15,7 @@ use ringraft_tools::{credentials, status};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
 
-use super::testbed::{TIMEOUT, Testbed};
+use crate::command::experiment::testbed::{TIMEOUT, Testbed};
 use crate::command::shared::client::runtime;
 
 /// The length of the baseline step, which has no background work.

@@ -1,22 +1,25 @@
-//! `ringraft bench compare`: whether one build of ringraft is faster or slower than another.
+//! `ringraft bench compare`: whether one build of ringraft is faster or slower than another. It is `turns` with the
+//! commands and the figures filled in, and a verdict on each figure.
 //!
-//! Invariants: the builds take turns, and their order alternates between rounds. Figures are compared within a round,
-//! because a machine's speed varies over time. A difference counts only if chance alone would produce it in fewer than
-//! one in ten comparisons.
+//! Invariant: a difference counts only if chance alone would produce it in fewer than one in ten comparisons.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::Args;
 use ringraft_bench::page::{Across, Block, Chart, Grid, Line, Page, Tile, Tone};
 use ringraft_bench::{MedianRatio, hidden_words};
 use ringraft_load::figures::median;
 use serde::Serialize;
 
-use super::reports::{self, System};
+use super::contest::{Contender, Contest, ContestArgs, WITHHELD};
+use crate::command::experiment::reports;
 
+/// The positions of the builds in the contest.
+const BEFORE: usize = 0;
+const NOW: usize = 1;
 /// The significance level: the accepted rate of false positives.
 const CHANCE_MAX: f64 = 0.1;
 /// Above this CPU steal, latencies say more about the host than about the builds.
@@ -57,6 +60,8 @@ pub(crate) struct Compare {
     /// Print the comparison as one JSON object
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    contest: ContestArgs,
     /// Arguments for `ringraft bench` of both builds, after `--`; `ringraft bench --help` lists them
     #[arg(last = true, value_name = "BENCH ARGUMENTS")]
     bench_arguments: Vec<String>,
@@ -72,14 +77,15 @@ fn percent(text: &str) -> Result<f64, String> {
 struct Figure {
     name: &'static str,
     more_is_better: bool,
-    of: fn(&System) -> Option<f64>,
+    /// Where a report has it.
+    path: &'static str,
 }
 
 const FIGURES: [Figure; 4] = [
-    Figure { name: "operations per second", more_is_better: true, of: |run| Some(run.achieved_ops_s) },
-    Figure { name: "latency p50, us", more_is_better: false, of: |run| Some(run.latency_us.p50) },
-    Figure { name: "latency p99, us", more_is_better: false, of: |run| Some(run.latency_us.p99) },
-    Figure { name: "CPU of the nodes per operation, us", more_is_better: false, of: |run| run.server_cpu_us_per_op },
+    Figure { name: "operations per second", more_is_better: true, path: "achieved_ops_s" },
+    Figure { name: "latency p50, us", more_is_better: false, path: "latency_us.p50" },
+    Figure { name: "latency p99, us", more_is_better: false, path: "latency_us.p99" },
+    Figure { name: "CPU of the nodes per operation, us", more_is_better: false, path: "server_cpu_us_per_op" },
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -89,6 +95,8 @@ enum ComparisonVerdict {
     Worse,
     /// The rounds do not show a difference; there may be a smaller one.
     NoDifference,
+    /// The figure may describe a load generator.
+    Withheld,
 }
 
 impl ComparisonVerdict {
@@ -97,6 +105,7 @@ impl ComparisonVerdict {
             Self::Better => "better",
             Self::Worse => "worse",
             Self::NoDifference => "no difference shown",
+            Self::Withheld => WITHHELD,
         }
     }
 }
@@ -108,10 +117,10 @@ struct Compared {
     /// Medians over the rounds.
     before: f64,
     now: f64,
-    /// The median of `now / before` over the rounds, and its confidence interval.
-    ratio: f64,
-    ratio_low: f64,
-    ratio_high: f64,
+    /// The median of `now / before` over the rounds, and its confidence interval; absent if it is withheld.
+    ratio: Option<f64>,
+    ratio_low: Option<f64>,
+    ratio_high: Option<f64>,
     verdict: ComparisonVerdict,
     /// Before and now, in each round.
     rounds: Vec<(f64, f64)>,
@@ -132,29 +141,14 @@ struct Comparison {
 }
 
 /// Runs the comparison and returns whether `now` is no worse.
-pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
-    for binary in [&arguments.before, &arguments.now] {
-        ensure!(binary.is_file(), "{} is not a file: expected the path of a ringraft binary", binary.display());
-    }
+pub(in crate::command::experiment) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
+    let builds = [contender(&arguments.before, arguments)?, contender(&arguments.now, arguments)?];
     if let Some(dir) = &arguments.output {
         reports::prepare_dir(dir, REPORT)?;
     }
-    let runs = reports::whole_rounds(2, arguments.rounds, |round, build| {
-        let (binary, round) =
-            ([&arguments.before, &arguments.now][build], format!("round {} of {}", round + 1, arguments.rounds));
-        let report = reports::run(binary, &arguments.bench_arguments, &format!("{round}: {}", binary.display()), stop);
-        let report = report.with_context(|| format!("{round}: {} bench failed", binary.display()))?;
-        let Some(run) = report.into_iter().flatten().next() else { return Ok(None) };
-        ensure!(run.errors == 0, "{round}: {} bench failed: {} operations failed", binary.display(), run.errors);
-        eprintln!(
-            "{round}: {}: {:.0} operations/s, p99 {:.0} us",
-            binary.display(),
-            run.achieved_ops_s,
-            run.latency_us.p99
-        );
-        Ok(Some(run))
-    })?;
-    let comparison = compare(arguments, &std::iter::zip(runs[0].clone(), runs[1].clone()).collect::<Vec<_>>());
+
+    let contest = Contest::run(&builds, arguments.rounds, &[FIGURES[0].path.to_owned()], arguments.contest, stop)?;
+    let comparison = compare(arguments, &contest);
     let (as_json, page) = (serde_json::to_string_pretty(&comparison)?, page(&comparison));
     let written = arguments.output.as_ref().map_or(Ok(()), |dir| {
         reports::write(dir, REPORT, &format!("{as_json}\n"))?;
@@ -170,56 +164,67 @@ pub(super) fn run(arguments: &Compare, stop: &AtomicBool) -> Result<bool> {
     })
 }
 
-fn compare(arguments: &Compare, rounds: &[(System, System)]) -> Comparison {
-    let figures = FIGURES.iter().filter_map(|figure| {
-        let values = rounds.iter().map(|(before, now)| Some(((figure.of)(before)?, (figure.of)(now)?)));
-        judge(*figure, &values.collect::<Option<Vec<_>>>()?, arguments.tolerance)
-    });
-    let steal =
-        |of: fn(&(System, System)) -> Option<f64>| rounds.iter().map(of).collect::<Option<Vec<_>>>().and_then(median);
-    let runs = rounds.iter().flat_map(|(before, now)| [("before", before), ("now", now)]);
+fn contender(binary: &Path, arguments: &Compare) -> Result<Contender> {
+    ensure!(binary.is_file(), "{} is not a file: expected the path of a ringraft binary", binary.display());
+    Ok(Contender {
+        shown: format!("{} bench", binary.display()),
+        // A name without a slash would be searched in PATH.
+        program: std::path::absolute(binary)?.into(),
+        arguments: [&["bench".to_owned(), "--json".to_owned()], &arguments.bench_arguments[..]].concat(),
+        has_own_group: true,
+    })
+}
+
+fn compare(arguments: &Compare, contest: &Contest) -> Comparison {
+    let mut warnings = BTreeSet::new();
+    for (build, name) in [(BEFORE, "before"), (NOW, "now")] {
+        warnings.extend(contest.warnings(build).iter().map(|text| format!("{name}: {text}")));
+    }
+    if contest.rounds() < arguments.rounds as usize {
+        warnings.insert(format!("stopped early; a verdict needs {ROUNDS_MIN} rounds"));
+    }
+
+    let steal = |build| median(contest.values(build, "steal_percent")?);
     Comparison {
-        warnings: runs
-            .flat_map(|(build, run)| run.warnings.iter().map(move |text| format!("{build}: {text}")))
-            .chain(
-                (rounds.len() < arguments.rounds as usize)
-                    .then(|| format!("stopped early; a verdict needs {ROUNDS_MIN} rounds")),
-            )
-            .collect(),
         before: arguments.before.clone(),
         now: arguments.now.clone(),
         bench_arguments: hidden_words(&arguments.bench_arguments),
-        rounds: rounds.len(),
-        figures: figures.collect(),
-        steal_percent_before: steal(|(before, _)| before.steal_percent),
-        steal_percent_now: steal(|(_, now)| now.steal_percent),
+        rounds: contest.rounds(),
+        figures: FIGURES.iter().filter_map(|figure| compared(*figure, contest, arguments.tolerance)).collect(),
+        steal_percent_before: steal(BEFORE),
+        steal_percent_now: steal(NOW),
+        warnings,
     }
 }
 
-/// Compares one figure, given as (before, now) for each round. Returns `None` if a value is zero, which gives no ratio.
-fn judge(figure: Figure, rounds: &[(f64, f64)], tolerance_percent: f64) -> Option<Compared> {
-    if rounds.iter().any(|(before, now)| *before <= 0.0 || *now <= 0.0) {
+/// `None` if a round lacks the figure, or has zero, which gives no ratio.
+fn compared(figure: Figure, contest: &Contest, tolerance_percent: f64) -> Option<Compared> {
+    let (before, now) = (contest.values(BEFORE, figure.path)?, contest.values(NOW, figure.path)?);
+    if before.iter().chain(&now).any(|value| *value <= 0.0) {
         return None;
     }
-    let MedianRatio { ratio, ratio_low: low, ratio_high: high } =
-        MedianRatio::of(rounds.iter().map(|(before, now)| (*now, *before)), CHANCE_MAX)?;
-    let is_large = rounds.len() >= ROUNDS_MIN && (ratio - 1.0).abs() * 100.0 > tolerance_percent;
-    let verdict = match (low > 1.0, high < 1.0) {
+
+    let ratio = contest.ratio([NOW, BEFORE], figure.path, CHANCE_MAX);
+    Some(Compared {
+        figure: figure.name,
+        rounds: std::iter::zip(before.clone(), now.clone()).collect(),
+        before: median(before)?,
+        now: median(now)?,
+        ratio: ratio.map(|it| it.ratio),
+        ratio_low: ratio.map(|it| it.ratio_low),
+        ratio_high: ratio.map(|it| it.ratio_high),
+        verdict: ratio.map_or(ComparisonVerdict::Withheld, |it| judge(figure, it, contest.rounds(), tolerance_percent)),
+    })
+}
+
+fn judge(figure: Figure, ratio: MedianRatio, rounds: usize, tolerance_percent: f64) -> ComparisonVerdict {
+    let is_large = rounds >= ROUNDS_MIN && (ratio.ratio - 1.0).abs() * 100.0 > tolerance_percent;
+    match (ratio.ratio_low > 1.0, ratio.ratio_high < 1.0) {
         (true, _) if is_large && figure.more_is_better => ComparisonVerdict::Better,
         (_, true) if is_large && !figure.more_is_better => ComparisonVerdict::Better,
         (true, _) | (_, true) if is_large => ComparisonVerdict::Worse,
         _ => ComparisonVerdict::NoDifference,
-    };
-    Some(Compared {
-        figure: figure.name,
-        before: median(rounds.iter().map(|(before, _)| *before).collect())?,
-        now: median(rounds.iter().map(|(_, now)| *now).collect())?,
-        ratio,
-        ratio_low: low,
-        ratio_high: high,
-        verdict,
-        rounds: rounds.to_vec(),
-    })
+    }
 }
 
 fn page(comparison: &Comparison) -> Page {
@@ -229,9 +234,10 @@ fn page(comparison: &Comparison) -> Page {
         let value = |value: f64| if value < 100.0 { format!("{value:.1}") } else { format!("{value:.0}") };
         let verdict = if comparison.rounds < ROUNDS_MIN { "too few rounds" } else { figure.verdict.text() };
         let (name, verdict) = (figure.figure.to_owned(), verdict.to_owned());
+        let shown = |ratio: Option<f64>| ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}"));
         let (ratio, interval) =
-            (format!("{:.2}", figure.ratio), format!("{:.2} to {:.2}", figure.ratio_low, figure.ratio_high));
-        let is_shown = figure.verdict != ComparisonVerdict::NoDifference;
+            (shown(figure.ratio), format!("{} to {}", shown(figure.ratio_low), shown(figure.ratio_high)));
+        let is_shown = matches!(figure.verdict, ComparisonVerdict::Better | ComparisonVerdict::Worse);
         let tone = if is_shown { Tone::of(figure.verdict == ComparisonVerdict::Better) } else { Tone::Plain };
         tiles.push(Tile {
             name: name.clone(),
@@ -270,8 +276,8 @@ mod tests {
     const LESS: Figure = FIGURES[1];
 
     fn verdict(figure: Figure, ratios: &[f64]) -> ComparisonVerdict {
-        let rounds: Vec<_> = ratios.iter().map(|ratio| (50.0, 50.0 * ratio)).collect();
-        judge(figure, &rounds, 3.0).expect("no value is zero").verdict
+        let median = MedianRatio::of(ratios.iter().map(|ratio| (50.0 * ratio, 50.0)), CHANCE_MAX).unwrap();
+        judge(figure, median, ratios.len(), 3.0)
     }
 
     #[test]

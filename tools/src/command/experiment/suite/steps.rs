@@ -1,12 +1,12 @@
-//! `ringraft bench --grow`, `--outage` and `--background`: how membership changes, outages and background work affect clients.
+//! `grow`, `outage` and `background`: how membership changes, outages and background work affect clients.
 //!
 //! Invariants: each step has its own load, which starts before the step and ends after it. Latency counts from the
 //! intended start, so it shows every stall that the step causes. A failed step ends the run. Each step has its own
 //! directory under `--output`.
 //!
 //! ```text
-//!   --grow    3 nodes ── add, add ──▶ 5 ── add, add ──▶ 7 ── remove the oldest four ──▶ 3 ── wipe one, replace it ──▶ 3
-//!   --outage  3 nodes ── a follower of group 0 sleeps for 30 s ── it wakes and catches up ── the same with kill -9 and start
+//!   grow    3 nodes ── add, add ──▶ 5 ── add, add ──▶ 7 ── remove the oldest four ──▶ 3 ── wipe one, replace it ──▶ 3
+//!   outage  3 nodes ── a follower of group 0 sleeps for 30 s ── it wakes and catches up ── the same with kill -9 and start
 //! ```
 
 use std::fs;
@@ -14,15 +14,17 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use ringraft_bench::page::Grid;
+use ringraft_bench::page::{Block, Grid};
 use ringraft_bench::{Arguments, BenchArgs, Cluster, Ended};
 use ringraft_load::figures::time;
 use serde::Serialize;
 
+use super::Plan;
 use super::background::Work;
 use super::outage::{Outage, OutageKind};
-use super::testbed::{TIMEOUT, Testbed};
-use crate::command::shared::outcome::{COMPARE_FAILED, CommandOutcome};
+use super::section::Section;
+use crate::command::experiment::reports::caveats;
+use crate::command::experiment::testbed::{TIMEOUT, Testbed};
 
 /// The duration of a baseline phase without any change.
 const STEADY: Duration = Duration::from_secs(10);
@@ -47,7 +49,7 @@ pub(super) struct Phase {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+pub(super) enum Step {
     Steady,
     Add,
     RemoveOldest,
@@ -75,27 +77,10 @@ impl Step {
     }
 }
 
-/// The sequence of steps to run.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Scenario {
-    Grow,
-    Outage,
-    Background,
-}
+pub(super) const OUTAGES: [Step; 7] =
+    [Step::Steady, Step::Sleep, Step::Wake, Step::Steady, Step::Kill, Step::Start, Step::Steady];
 
-impl Scenario {
-    fn steps(self) -> &'static [Step] {
-        match self {
-            Self::Grow => &GROW,
-            Self::Outage => &OUTAGES,
-            Self::Background => &BACKGROUND,
-        }
-    }
-}
-
-const OUTAGES: [Step; 7] = [Step::Steady, Step::Sleep, Step::Wake, Step::Steady, Step::Kill, Step::Start, Step::Steady];
-
-const BACKGROUND: [Step; 8] = [
+pub(super) const BACKGROUND: [Step; 8] = [
     Step::During(Work::Nothing),
     Step::During(Work::DueSnapshots),
     Step::During(Work::Snapshots),
@@ -106,7 +91,7 @@ const BACKGROUND: [Step; 8] = [
     Step::During(Work::Restarts),
 ];
 
-const GROW: [Step; 13] = [
+pub(super) const GROW: [Step; 13] = [
     Step::Steady,
     Step::Add,
     Step::Add,
@@ -123,31 +108,28 @@ const GROW: [Step; 13] = [
 ];
 
 /// Where the files of each step go, if files are asked for.
-fn outputs(scenario: Scenario, bench: &BenchArgs) -> Vec<Option<PathBuf>> {
-    let numbered = (1..).zip(scenario.steps());
+fn outputs(steps: &[Step], bench: &BenchArgs) -> Vec<Option<PathBuf>> {
     let dir = |(number, step): (u32, &Step)| {
         bench.output.as_ref().map(|output| output.join(format!("{number:02}-{}", step.word())))
     };
-    numbered.map(dir).collect()
-}
-
-/// Makes the directories of all steps, before anything runs.
-pub(super) fn prepare_output(scenario: Scenario, bench: &BenchArgs) -> Result<()> {
-    for dir in outputs(scenario, bench).into_iter().flatten() {
-        ringraft_bench::prepare_output(&dir)?;
-    }
-    Ok(())
+    (1..).zip(steps).map(dir).collect()
 }
 
 /// Runs all steps. Each is judged as a run of its own.
-pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_>) -> Result<CommandOutcome> {
-    let (steps, mut load) = (scenario.steps(), load.clone());
+pub(super) fn run(name: &'static str, steps: &[Step], plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let mut load = plan.load.clone();
     load.bench.warmup = BEFORE;
-    let (mut phases, mut is_good, mut has_violation, mut outage) = (Vec::new(), true, false, None);
-    // These warnings hold for all steps, so they are listed once.
-    let common = [testbed.caveats.clone(), load.warnings.clone()].concat();
-    let mut warnings = common.clone();
-    for (&step, output) in steps.iter().zip(outputs(scenario, &load)) {
+    load.keeps_samples = false;
+
+    // A directory that has a report already must fail before the first step, and not minutes later.
+    let outputs = outputs(steps, &load);
+    for dir in outputs.iter().flatten() {
+        ringraft_bench::prepare_output(dir)?;
+    }
+
+    let mut section = Section::new(name, "What clients notice in each step.".to_owned());
+    let (mut phases, mut outage) = (Vec::new(), None);
+    for (&step, output) in steps.iter().zip(outputs) {
         let (phase, ended) = match measured(&load, testbed, &mut outage, step) {
             // The steps that are done are still reported.
             Err(_) if testbed.is_stopped() => break,
@@ -155,28 +137,40 @@ pub(super) fn run(scenario: Scenario, load: &Arguments, testbed: &mut Testbed<'_
         };
         eprintln!("{}: {} ms, {} of {} failed", phase.step, phase.step_ms, phase.errors, phase.operations);
         if let Some(Err(error)) = output.map(|dir| ended.write(&dir)) {
-            eprintln!("ringraft: {error}");
-            is_good = false;
+            section.problems.push(error.to_string());
         }
-        let judged = ended.judge(&ended.conditions);
-        (is_good, has_violation) = (is_good && judged.is_ok(), has_violation || ended.has_violation());
-        ended
-            .verification()
-            .into_iter()
-            .chain(judged.err().into_iter().flatten())
-            .for_each(|line| eprintln!("  {line}"));
-        let own = super::reports::caveats(&ended.figures()).into_iter().filter(|text| !common.contains(text));
-        warnings.extend(own.map(|text| format!("{}: {text}", phase.step)));
+        judge(&phase, &ended, &mut section);
         phases.push(phase);
     }
-    print(&phases, &warnings, load.json)?;
+
+    ensure!(!phases.is_empty(), "stopped before anything was measured");
+    section.problems.extend((phases.len() < steps.len()).then(|| "stopped early".to_owned()));
+    section.blocks.push(Block::Table(table(&phases)));
+    section.figures = serde_json::json!({ "phases": phases });
     if let Some(dir) = &load.output {
         eprintln!(
             "Each step has a directory in {}. Open its report.html in a browser to see the plots.",
             dir.display()
         );
     }
-    Ok(if has_violation { COMPARE_FAILED } else { CommandOutcome::of(phases.len() == steps.len() && is_good) })
+    Ok(section)
+}
+
+/// Adds the problems and the warnings of a step to the result.
+fn judge(phase: &Phase, ended: &Ended, section: &mut Section) {
+    let met = ended.judge(&ended.conditions).err();
+    for line in ended.verification().iter().chain(met.iter().flatten()) {
+        eprintln!("  {line}");
+    }
+
+    if let Some(met) = met {
+        let failed = format!("{} of {} operations failed", phase.errors, phase.operations);
+        let reasons = [vec![failed], met, ended.verification()].concat();
+        section.problems.push(format!("{}: {}", phase.step, reasons.join("; ")));
+    }
+    section.has_violation |= ended.has_violation();
+    section.caveats.extend(caveats(&ended.figures()).into_iter().map(|text| (phase.step.clone(), text)));
+    section.host = ended.report.host.clone();
 }
 
 /// Measures one step under load.
@@ -257,17 +251,6 @@ fn take(load: &Arguments, testbed: &mut Testbed<'_>, outage: &mut Option<Outage>
     }
 }
 
-fn print(phases: &[Phase], warnings: &[String], as_json: bool) -> Result<()> {
-    ensure!(!phases.is_empty(), "stopped before anything was measured");
-    if as_json {
-        println!("{}", serde_json::to_string_pretty(&serde_json::json!({ "phases": phases, "warnings": warnings }))?);
-        return Ok(());
-    }
-    println!("{}", table(phases).text());
-    warnings.iter().for_each(|warning| println!("warning: {warning}"));
-    Ok(())
-}
-
 fn table(phases: &[Phase]) -> Grid {
     let mut table = Grid::new(["step", "nodes", "time", "operations", "failed", "p50", "p99", "max"]);
     for phase in phases {
@@ -303,12 +286,12 @@ mod tests {
         let command = <BenchArgs as clap::Args>::augment_args(clap::Command::new("bench")).no_binary_name(true);
         let matches = command.get_matches_from(["--output", "results"]);
         let bench = <BenchArgs as clap::FromArgMatches>::from_arg_matches(&matches).expect("it is understood");
-        for scenario in [Scenario::Grow, Scenario::Outage, Scenario::Background] {
-            let mut dirs = outputs(scenario, &bench);
+        for steps in [&GROW[..], &OUTAGES, &BACKGROUND] {
+            let mut dirs = outputs(steps, &bench);
             assert_eq!(dirs[0], Some(PathBuf::from("results/01-steady")));
             dirs.sort_unstable();
             dirs.dedup();
-            assert_eq!(dirs.len(), scenario.steps().len());
+            assert_eq!(dirs.len(), steps.len());
         }
     }
 

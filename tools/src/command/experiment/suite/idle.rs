@@ -1,4 +1,4 @@
-//! `ringraft bench --idle`: measures the cost of idle groups, and how soon all have a leader after a restart.
+//! `idle`: measures the cost of idle groups, and how soon all have a leader after a restart.
 //!
 //! Invariants: the nodes get no requests while their CPU time is measured. The figure is the sum over all node
 //! processes, including their io_uring workers, relative to one core.
@@ -13,13 +13,16 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use ringraft_bench::BenchArgs;
-use ringraft_bench::page::Grid;
+use ringraft_bench::page::{Block, Grid};
 use ringraft_bench::system::Sampler;
 use ringraft_engine::cluster_health::ClusterReport;
 use ringraft_tools::status;
 use serde::Serialize;
+use serde_json::json;
 
-use super::testbed::{START_TIMEOUT, STOP_TIMEOUT, Testbed, servers};
+use super::Plan;
+use super::section::Section;
+use crate::command::experiment::testbed::{START_TIMEOUT, STOP_TIMEOUT, Testbed, servers};
 
 /// The measurements after one start of all nodes.
 #[derive(Clone, Debug, Serialize)]
@@ -37,15 +40,21 @@ struct Phase {
     rss_bytes: u64,
 }
 
-/// Measures a newly started cluster. `started` is the start time of its first process.
-pub(super) fn run(bench: &BenchArgs, testbed: &mut Testbed<'_>, started: Instant) -> Result<()> {
-    let first = counted(bench, testbed, "first start", started)?;
+/// Measures a newly started cluster.
+pub(super) fn run(plan: &Plan, testbed: &mut Testbed<'_>) -> Result<Section> {
+    let first = counted(&plan.load, testbed, "first start", testbed.started)?;
     testbed.cluster.stop(STOP_TIMEOUT)?;
     let started = Instant::now();
     testbed.cluster.start()?;
-    let second = counted(bench, testbed, "restart", started)?;
-    print(&[first, second], testbed.cluster.file().groups, testbed.cluster.file().nodes.len(), bench, &testbed.caveats);
-    Ok(())
+    let phases = [first, counted(&plan.load, testbed, "restart", started)?];
+
+    let (groups, nodes) = (testbed.cluster.file().groups, testbed.cluster.file().nodes.len());
+    let mut section = Section::new("idle", format!("{groups} groups on {nodes} nodes"));
+    section.blocks.push(Block::Table(table(&phases)));
+    section.figures =
+        json!({ "idle": phases, "groups": groups, "nodes": nodes, "duration_s": plan.load.duration.as_secs_f64() });
+    section.host = ringraft_bench::host::facts(&BTreeSet::new());
+    Ok(section)
 }
 
 fn counted(bench: &BenchArgs, testbed: &mut Testbed<'_>, phase: &'static str, started: Instant) -> Result<Phase> {
@@ -78,21 +87,6 @@ fn led(status: &ClusterReport) -> BTreeMap<u64, usize> {
         *led.entry(*leader).or_default() += 1;
     }
     led
-}
-
-fn print(phases: &[Phase], groups: u32, nodes: usize, bench: &BenchArgs, warnings: &[String]) {
-    if bench.json {
-        let (seconds, version) = (bench.duration.as_secs_f64(), env!("CARGO_PKG_VERSION"));
-        let host = ringraft_bench::host::facts(&BTreeSet::new());
-        let report = serde_json::json!({
-            "idle": phases, "groups": groups, "nodes": nodes, "duration_s": seconds, "version": version, "host": host,
-            "warnings": warnings,
-        });
-        println!("{report}");
-    } else {
-        println!("{groups} groups on {nodes} nodes\n{}", table(phases).text());
-        warnings.iter().for_each(|warning| println!("warning: {warning}"));
-    }
 }
 
 fn table(phases: &[Phase]) -> Grid {

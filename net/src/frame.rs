@@ -382,6 +382,13 @@ pub(crate) fn head_end(frame: &[u8]) -> usize {
     HEADER_BYTES + read_u32(header, 4) as usize
 }
 
+/// The head of a frame that this process has encoded.
+#[inline]
+#[must_use]
+pub fn head_of(frame: &[u8]) -> &[u8] {
+    &frame[HEADER_BYTES..head_end(frame)]
+}
+
 /// Gives a tail to the one frame in `frame`, which has none yet. The caller must then call [`set_correlation`], which
 /// updates the header checksum.
 #[inline]
@@ -395,6 +402,6 @@ pub fn add_tail(frame: &mut Vec<u8>, append: impl FnOnce(&mut Vec<u8>)) {
 /// [`set_correlation`], which updates the header checksum.
 #[inline]
 pub(crate) fn set_head_checksum(frame: &mut [u8]) {
-    let checksum = checksum(&frame[HEADER_BYTES..head_end(frame)]);
+    let checksum = checksum(head_of(frame));
     frame[HEAD_CHECKSUM_OFFSET..HEADER_CHECKSUM_OFFSET].copy_from_slice(&checksum.to_le_bytes());
 }

@@ -94,8 +94,10 @@ impl SystemReport {
     }
 
     /// Says that the server has refused operations and why, if those are most of its errors.
-    fn refusal_line(&self) -> Option<String> {
-        if self.refusals() <= self.errors / 2 {
+    pub(super) fn refusal_line(&self) -> Option<String> {
+        // A stray error is no sign that the load itself is refused.
+        let is_stray = self.refusals() < self.operations / 100;
+        if is_stray || self.refusals() <= self.errors / 2 {
             return None;
         }
 

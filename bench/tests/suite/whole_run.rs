@@ -155,7 +155,7 @@ fn a_violation_beside_other_generators_says_that_their_seeds_must_differ() {
 #[test]
 fn a_failed_write_may_take_effect_in_a_later_round_and_failed_reads_at_the_end_are_repeated() {
     let (address, store) = serve(Planted::LateWrite);
-    let ended = run(&address, "--verify --keys 1 --operations 1 --repeat 2");
+    let ended = run(&address, "--verify --read-percent 0 --keys 1 --operations 1 --repeat 2");
     assert!(store.lock().unwrap().late.is_none(), "it has taken effect");
     assert_eq!(ended.verification(), ["redis was linearizable: 4 operations checked"]);
 }

@@ -1,7 +1,7 @@
 //! Read-only reports on a replica: for operators, for metrics, for other nodes and for the simulator's checkers.
 
 use ringraft_net::condition::Condition;
-use ringraft_net::status_report::{FollowerReport, ReplicaReport, TargetReport};
+use ringraft_net::status_report::{FollowerReport, GroupRequestCounts, ReplicaReport, TargetReport};
 use ringraft_raft::{EntryId, GroupId, Index, NodeId, ProgressState, RaftCore, Role};
 
 use super::apply::AppliedState;
@@ -30,7 +30,7 @@ pub(crate) struct Inspector<'a> {
 
 impl Inspector<'_> {
     /// The report for operators. `snapshot_index` is the newest snapshot's index.
-    pub(crate) fn status(&self, snapshot_index: Index) -> ReplicaReport {
+    pub(crate) fn status(&self, snapshot_index: Index, [reads, writes]: RequestCounts) -> ReplicaReport {
         let leader = self.core.role() == Role::Leader;
         let progress = self.core.progress().filter(|_| leader);
         let me = self.core.config().id;
@@ -78,7 +78,7 @@ impl Inspector<'_> {
             condition: self.condition,
             behind: if leader { numbers(&self.members.lagging(self.id, self.core, self.peers)) } else { Vec::new() },
             leader_move: self.leader_move.map(Move::report),
-            requests: None, // the shard counts them
+            requests: Some(GroupRequestCounts { reads, writes }),
         }
     }
 
@@ -118,7 +118,7 @@ impl Inspector<'_> {
     /// The report for metrics.
     pub(crate) fn sample(&self, snapshot_index: Index, requests: RequestCounts) -> GroupSample {
         GroupSample {
-            status: self.status(snapshot_index),
+            status: self.status(snapshot_index, requests),
             state: reported_role(self.core),
             snapshot_state: self.snapshot_state,
             requests,

@@ -173,7 +173,7 @@ fn redis_takes_a_login_in_each_form_and_no_command_shows_it() {
     lab.assert_refused(&format!("{redis} --redis-password hunter22"), "refuses the user or the password");
     lab.assert_refused(&format!("{redis} --redis-insecure"), "check that this port has TLS");
     let forbidden = lab.run(&format!("./ringraft bench {SHORT_LOAD} {redis} --redis-user alice2"));
-    assert!(forbidden.stdout.contains("the user may not read the keys"), "{}", forbidden.stdout);
+    assert!(forbidden.stdout.contains("operations: the user lacks the permission"), "{}", forbidden.stdout);
 
     let login = format!("--target redis --redis redis://alice@127.0.0.1:{port} --redis-password=hunter2 --warmup 0s");
     let load = format!("{login} --duration 200ms --timeout 60s");

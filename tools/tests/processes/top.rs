@@ -94,11 +94,11 @@ fn sender(protocol: &str, cluster: &TestCluster) -> Sender {
             let mut kv = KvServiceClient::new(runtime.block_on(endpoint.connect()).unwrap());
             Box::new(move |line| match line.strip_prefix("GET ") {
                 Some(key) => {
-                    _ = runtime.block_on(kv.get(GetRequest { key: key.into(), ..GetRequest::default() })).unwrap()
+                    _ = runtime.block_on(kv.get(GetRequest { key: key.into(), ..GetRequest::default() })).unwrap();
                 }
                 None => {
                     let commands =
-                        vec![Command { words: line.split(' ').map(|word| word.as_bytes().to_vec().into()).collect() }];
+                        vec![Command { words: line.split(' ').map(|word| word.as_bytes().to_vec()).collect() }];
                     runtime.block_on(kv.execute(ExecuteRequest { commands, ..ExecuteRequest::default() })).unwrap();
                 }
             })
@@ -184,6 +184,14 @@ fn the_tools_of_redis_get_the_same_facts() {
     assert_eq!(json!([entry[3][0], entry[3][1], entry[5]]), json!(["SUNIONSTORE", "{sets}all", "worker"]), "{entry}");
     assert!(entry[3][2].as_str().unwrap().starts_with("(ran long"), "{entry}");
     assert_eq!(redis.call("SLOWLOG LEN"), 1);
+
+    // A long script is found among many short ones.
+    redis.0.queue(&[b"EVAL", b"for n = 1, 300000 do end", b"1", b"long"]);
+    (0..2_000).for_each(|_| redis.0.queue(&[b"EVAL", b"return 1", b"1", b"long"]));
+    (0..=2_000).for_each(|_| assert_eq!(redis.reply().get("error"), None));
+    let entries = redis.call("SLOWLOG GET -1");
+    let ran_long = |entry: &Value| entry[3][0] == "EVAL" && entry[3][2].as_str().unwrap().starts_with("(ran long");
+    assert!(entries.as_array().unwrap().iter().any(ran_long), "{entries}");
 
     let clients = redis.call("CLIENT LIST");
     let own = clients.as_str().unwrap().lines().find(|line| line.contains(" name=worker ")).unwrap();

@@ -170,12 +170,13 @@ mod tests {
     use rustls::{ServerConfig, ServerConnection};
 
     use super::*;
-    use crate::targets::access::{Login, Secret};
+    use crate::targets::access::{Login, RivalNames, Secret};
     use crate::targets::tls::{TlsClient, TlsOptions};
 
     fn greeting() -> Greeting {
         let login = Login { user: Secret::new("alice"), password: Secret::new("hunter2").unwrap() };
-        Greeting { access: Access { login: Some(login), database: 3, ..Access::default() }, named: None }
+        let names = Some(RivalNames { flag: "redis", tls_scheme: "rediss", password_variable: "REDISCLI_AUTH" });
+        Greeting { access: Access { names, login: Some(login), database: 3, ..Access::default() }, named: None }
     }
 
     #[test]

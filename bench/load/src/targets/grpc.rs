@@ -255,8 +255,8 @@ impl From<Status> for CallError {
     fn from(status: Status) -> Self {
         let kind = match status.code() {
             Code::ResourceExhausted => ErrorKind::Overloaded,
-            Code::Unavailable => ErrorKind::Unavailable,
-            Code::DeadlineExceeded | Code::Unknown => ErrorKind::OutcomeUnknown,
+            Code::Unavailable | Code::Aborted => ErrorKind::Unavailable,
+            Code::DeadlineExceeded | Code::Unknown | Code::Internal => ErrorKind::OutcomeUnknown,
             Code::InvalidArgument => ErrorKind::BadRequest,
             Code::Cancelled => ErrorKind::Disconnected,
             _ => ErrorKind::ServerError,

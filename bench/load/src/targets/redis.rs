@@ -246,7 +246,7 @@ fn judge(reply: RespReply<'_>) -> Result<Observation, ErrorKind> {
 /// Tells the errors of a server in trouble from those that it would give at any rate.
 fn kind_of(error: &[u8]) -> ErrorKind {
     match error.split(u8::is_ascii_whitespace).next().unwrap_or_default() {
-        b"TRYAGAIN" | b"CLUSTERDOWN" | b"LOADING" | b"MASTERDOWN" | b"BUSY" | b"OOM" | b"MISCONF" => {
+        b"TRYAGAIN" | b"CLUSTERDOWN" | b"LOADING" | b"MASTERDOWN" | b"BUSY" | b"OOM" | b"MISCONF" | b"NOREPLICAS" => {
             ErrorKind::Unavailable
         }
         b"MOVED" | b"ASK" => ErrorKind::Moved,

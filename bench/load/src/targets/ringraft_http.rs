@@ -188,8 +188,8 @@ fn kind_of(status: u16) -> ErrorKind {
         307 => ErrorKind::NotLeader,
         400 | 405 | 413 | 415 => ErrorKind::BadRequest,
         429 => ErrorKind::Overloaded,
-        503 | 507 => ErrorKind::Unavailable,
-        504 => ErrorKind::OutcomeUnknown,
+        408 | 503 | 507 => ErrorKind::Unavailable,
+        500 | 502 | 504 => ErrorKind::OutcomeUnknown,
         _ => ErrorKind::ServerError,
     }
 }

@@ -151,8 +151,25 @@ fn figures_are_what_was_measured() {
 fn no_ratio_of_rates_or_latencies_is_printed_if_the_generator_was_the_limit() {
     let mut report = report();
     report.system.generator.limit = Some("busy".to_owned());
+    report.ratios = vec![ratio(&report.system, &report.rivals[0])];
+
+    let in_json = &serde_json::json!(report)["ratios"][0];
+    assert!(["achieved", "p50", "p99"].iter().all(|name| in_json[name].is_null()), "{in_json}");
     let text = table::format(&report);
     assert!(text.contains("ringraft / etcd:  server CPU 1.00x  (no ratio of rates or latencies"), "{text}");
+}
+
+#[test]
+fn refusals_are_the_verdict_only_if_they_are_no_stray_errors() {
+    for (refusals, is_refused) in [(1, false), (2_000, true)] {
+        let mut system = report().system;
+        system.errors = refusals;
+        system.errors_by_kind.insert("server_error", refusals);
+        system.error_texts.insert("NOPERM".to_owned(), refusals);
+
+        let line = system.refusal_line();
+        assert_eq!(line.as_deref(), is_refused.then_some("ringraft refused 2,000 of 4,000 operations: NOPERM"));
+    }
 }
 
 #[test]

@@ -109,6 +109,7 @@ impl MadeUp {
             latency_us: LatencyPercentiles::of(&total.response()),
             nodes: self.nodes.unwrap_or(3),
             duration_s: 10.0,
+            asked_ops_s: Some(1_000),
             offered_ops_s: 1_000.0,
             achieved_ops_s: f64::from(answered_in_window) / 10.0,
             ..of_system(TargetName::Ringraft, &args, TargetFacts::default(), deployment, &[], &total)

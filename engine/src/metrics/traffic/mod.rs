@@ -4,7 +4,7 @@
 //!
 //! A shard answers a million requests in a second, so it cannot afford to copy each key or to time each request. But a
 //! key that matters is frequent, and so shows in a sample. A request that runs long may be rare, but its cost is known
-//! from the sizes of its values before it runs.
+//! from the sizes of its values before it runs. Only that of a script is not, and scripts are timed anyway.
 //!
 //! So the shard *follows* two kinds of requests from their admission to their reply: a random sample, and all costly
 //! ones. It describes and times only those.
@@ -37,6 +37,7 @@ use ringraft_net::wire::OperationRef;
 pub(crate) use self::commands::CommandStats;
 use self::rates::{Sample, SamplePicker};
 pub(crate) use self::request::{KeyStart, MayRead, Sender, TrafficRequest, as_meant};
+use self::slow::RAN_LONG_US;
 pub(crate) use self::slow::SlowLog;
 
 /// A request is followed if it may scan, write or return this many bytes. No command needs a millisecond for fewer.
@@ -56,8 +57,20 @@ pub(crate) type RequestId = [u32; 3];
 pub(crate) struct Pick {
     /// The number of requests that it stands for; 0 if it is not sampled.
     weight: u32,
-    is_costly: bool,
+    /// The bytes that it may scan, write or return.
+    cost_bytes: usize,
     at_us: u64,
+}
+
+impl Pick {
+    /// For a request whose cost shows only when it has run: a script. `None` unless it ran long.
+    pub(crate) fn after_run(ran_us: u64, arrived_us: u64) -> Option<Self> {
+        (ran_us >= RAN_LONG_US).then_some(Self { weight: 0, cost_bytes: usize::MAX, at_us: arrived_us })
+    }
+
+    fn is_costly(self) -> bool {
+        self.cost_bytes >= COSTLY_BYTES
+    }
 }
 
 /// A request on its way from admission to reply.
@@ -117,8 +130,8 @@ impl Traffic {
     /// Decides whether to follow an admitted request, which may scan, write or return `cost_bytes`.
     #[inline]
     pub(crate) fn pick(&mut self, cost_bytes: usize, now_us: u64) -> Option<Pick> {
-        let pick = Pick { weight: self.picker.draw_weight(), is_costly: cost_bytes >= COSTLY_BYTES, at_us: now_us };
-        (pick.weight > 0 || pick.is_costly).then_some(pick)
+        let pick = Pick { weight: self.picker.draw_weight(), cost_bytes, at_us: now_us };
+        (pick.weight > 0 || pick.is_costly()).then_some(pick)
     }
 
     /// Begins to follow a request that was picked. `operations` must name all its keys.
@@ -136,10 +149,13 @@ impl Traffic {
             self.samples.push_back(Sample::new(&request, operations, pick.weight, &mut self.picker, pick.at_us));
         }
 
-        // Two requests may have the same place. A sample is one of many, but a costly request may be the only one.
+        // Two requests may have the same place. A sample is one of many, but a costly request may be the only one of its
+        // kind, so only one that costs at least as much takes its place.
         let place = place_of(id);
-        let is_precious = |other: &Followed| other.pick.is_costly && pick.at_us < other.pick.at_us + FOLLOWED_US_MAX;
-        if !pick.is_costly && self.followed[place].as_ref().is_some_and(is_precious) {
+        let stays = |other: Pick| {
+            other.is_costly() && other.cost_bytes > pick.cost_bytes && pick.at_us < other.at_us + FOLLOWED_US_MAX
+        };
+        if self.followed[place].as_ref().is_some_and(|other| stays(other.pick)) {
             return;
         }
 
@@ -190,6 +206,7 @@ impl Traffic {
 
     #[cold]
     fn end(&mut self, id: RequestId, time: Option<RequestTime>, now_us: u64) {
+        let ran_earlier_us = self.find(id).map_or(0, |followed| followed.ran_us);
         self.end_run(id);
         let place = place_of(id);
         self.ids[place] = None;
@@ -197,15 +214,16 @@ impl Traffic {
 
         // Every costly request is timed, so it stands only for itself.
         if request.sender.origin.protocol == RequestProtocol::Redis {
-            let weight = if pick.is_costly { 1 } else { pick.weight };
+            let weight = if pick.is_costly() { 1 } else { pick.weight };
             self.commands.add_time(request.command, ran_us * u64::from(weight));
         }
 
-        // The shard's time stands still while a request runs, so neither of these includes the run.
-        let waited_us = match time {
+        // The shard's time stands still during a turn. So it leaves out a run that ends now, but not one of an earlier turn.
+        let took_us = match time {
             Some(RequestTime::Read(took_us) | RequestTime::Write(took_us)) => took_us,
             None => now_us.saturating_sub(pick.at_us),
         };
+        let waited_us = took_us.saturating_sub(ran_earlier_us);
         self.slow.note(&request, ran_us, waited_us, now_us);
     }
 

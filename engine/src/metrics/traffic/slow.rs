@@ -10,7 +10,7 @@ use ringraft_net::traffic::{SlowCause, SlowRequest};
 use super::request::{MayRead, TrafficRequest};
 
 /// A request *ran long* if it took this much CPU time, in which its shard served nobody else.
-const RAN_LONG_US: u64 = 1_000;
+pub(super) const RAN_LONG_US: u64 = 1_000;
 /// Any other request is slow if it takes this long in all.
 const SLOW_US: u64 = 10_000;
 /// The most requests that are kept for each cause.

@@ -97,10 +97,12 @@ fn one_costly_request_is_found_under_load_and_outlasts_its_victims() {
         now_us
     ));
     for number in 0..100_000 {
-        admit(&mut traffic, number, &[OperationRef::Get { key: b"victim" }], 0, sender(1, 1), now_us);
+        // Some victims are costly too, but less so.
+        let cost = if number % 2 == 0 { COSTLY_BYTES } else { 0 };
+        admit(&mut traffic, number, &[OperationRef::Get { key: b"victim" }], cost, sender(1, 1), now_us);
         if number == 50_000 {
             traffic.add_run([0, 0, id], 14_000);
-            traffic.answered([0, 0, id], Some(RequestTime::Write(300)), now_us);
+            traffic.answered([0, 0, id], Some(RequestTime::Write(14_300)), now_us);
         }
         traffic.answered([0, 0, number], Some(RequestTime::Read(14_000)), now_us);
         traffic.tick();

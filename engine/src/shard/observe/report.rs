@@ -4,9 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use ringraft_net::status_report::{
-    GroupRequestCounts, LatencyTotals, OutlookReport, ReplicaReport, RoomReport, ShardReport, StatusRefusal, WalReport,
-};
+use ringraft_net::status_report::{LatencyTotals, OutlookReport, RoomReport, ShardReport, StatusRefusal, WalReport};
 
 use crate::metrics::histogram::Histogram;
 use crate::ports::clients::ConnectionId;
@@ -38,9 +36,8 @@ impl Shard {
     pub fn status(&self) -> ShardReport {
         let topology = &self.settings.topology;
         let replicas = self.groups.iter().map(|group| {
-            let [reads, writes] = self.io.metrics.group_requests.of(group.id());
-            let status = group.inspect(&self.io.peers).status(self.io.storage.snapshot_index(group.id()));
-            ReplicaReport { requests: Some(GroupRequestCounts { reads, writes }), ..status }
+            let requests = self.io.metrics.group_requests.of(group.id());
+            group.inspect(&self.io.peers).status(self.io.storage.snapshot_index(group.id()), requests)
         });
         ShardReport {
             groups: replicas.collect(),

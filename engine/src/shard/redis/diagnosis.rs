@@ -43,12 +43,16 @@ pub(super) fn answer_slowlog(client: &mut Connection<'_>, words: &Words<'_>, out
         return reply::integer(out, requests.len() as i64);
     }
 
+    // One request that runs long makes many wait, and they must not fill a short reply.
+    requests.sort_by_key(|request| request.cause);
     match words.get(2).map(|count| str::from_utf8(count).ok()?.parse::<i64>().ok()) {
         None => requests.truncate(USUAL_ENTRIES),
         Some(Some(-1)) => {}
         Some(Some(count @ 0..)) => requests.truncate(count as usize),
         Some(_) => return reply::error(out, "ERR count should be greater than or equal to -1"),
     }
+    requests.sort_by_key(|request| std::cmp::Reverse(request.id));
+
     reply::array(out, requests.len());
     for request in &requests {
         append_entry(request, now.unix_ms, out);

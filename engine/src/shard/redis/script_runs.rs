@@ -21,10 +21,12 @@ use ringraft_scripts::{Interpreter, Script};
 use super::data::BEHIND_FAILURE;
 use super::port::{RedisAction, RedisPort};
 use super::script_time::ScriptTime;
+use super::scripts::follow_script;
 use super::table::{CommandAction, Here, find};
 use super::time::TimeCommand;
 use crate::group::Group;
 use crate::metrics::record::Rejection;
+use crate::metrics::traffic::Pick;
 use crate::ports::clients::{ConnectionId, Path, Requester};
 use crate::shard::requests::batch::RequestBatch;
 use crate::shard::requests::lanes::{LaneId, Lanes, ScriptCall};
@@ -288,7 +290,11 @@ impl ScriptHost<'_, '_, '_> {
         call.reply = self.dry_run.as_ref().and_then(|run| run.reached_limit()).map_or(reply, error);
 
         let time = self.shard.settings.script_time.unwrap_or(time);
-        self.shard.clients.traffic.add_run(call.requester.id(), time.as_micros() as u64);
+        let ran_us = time.as_micros() as u64;
+        if let Some(pick) = Pick::after_run(ran_us, call.arrived_us) {
+            follow_script(call, pick, self.shard.clients);
+        }
+        self.shard.clients.traffic.add_run(call.requester.id(), ran_us);
         time
     }
 

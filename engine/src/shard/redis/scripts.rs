@@ -13,8 +13,8 @@ use super::data::{SlotError, script_keys};
 use super::table::{Eval, refuse_part};
 use crate::group::Group;
 use crate::metrics::group_requests::RequestKind;
-use crate::metrics::traffic::{COSTLY_BYTES, KeyStart, TrafficRequest};
-use crate::ports::clients::Requester;
+use crate::metrics::traffic::{KeyStart, Pick, TrafficRequest};
+use crate::ports::clients::Clients;
 use crate::shard::requests::lanes::ScriptCall;
 
 /// The length of a script's name: a SHA-1 in hexadecimal digits.
@@ -119,9 +119,9 @@ impl ScriptCache {
         if eval == Eval::Text {
             self.evaluated.add(&name_of(&source), &source);
         }
-        follow_script(client, requester, name, is_read_only, &keys);
         let call = ScriptCall {
             requester,
+            command: name,
             lane: slot,
             is_pipelined: client.pipelines_script(slot),
             number: 0,
@@ -137,6 +137,9 @@ impl ScriptCache {
             logs_values: false,
             is_charged: false,
         };
+        if let Some(pick) = client.shard.clients.traffic.pick(0, call.arrived_us) {
+            follow_script(&call, pick, client.shard.clients);
+        }
         client.batch.push_script(call);
         Next::Taken
     }
@@ -166,21 +169,14 @@ impl ScriptCache {
     }
 }
 
-/// Lets `metrics/traffic` follow a script. Nobody can tell what it will cost, so each counts as costly.
-fn follow_script(
-    client: &mut Connection<'_>,
-    requester: Requester,
-    name: &'static str,
-    is_read_only: bool,
-    keys: &[&[u8]],
-) {
-    let clients = &mut *client.shard.clients;
-    let Some(pick) = clients.traffic.pick(COSTLY_BYTES, client.shard.now.clock_us) else { return };
-    let Some(sender) = clients.sender(client.id) else { return };
+/// Lets `metrics/traffic` follow a script that it has picked.
+pub(super) fn follow_script(call: &ScriptCall, pick: Pick, clients: &mut Clients) {
+    let Some(sender) = clients.sender(call.requester.connection) else { return };
+    let keys = &call.words[..call.keys];
 
-    let kind = if is_read_only { RequestKind::Read } else { RequestKind::Write };
-    let key = KeyStart::of(keys.first().copied().unwrap_or_default());
-    let request = TrafficRequest { command: name, kind, key, sender };
+    let kind = if call.is_read_only { RequestKind::Read } else { RequestKind::Write };
+    let key = KeyStart::of(keys.first().map_or(&[], Vec::as_slice));
+    let request = TrafficRequest { command: call.command, kind, key, sender };
     let operations = keys.iter().map(|key| OperationRef::Get { key });
-    clients.traffic.follow(requester.id(), pick, request, operations);
+    clients.traffic.follow(call.requester.id(), pick, request, operations);
 }

@@ -29,6 +29,8 @@ pub(in crate::shard) type LaneId = Option<u16>;
 #[derive(Debug)]
 pub(in crate::shard) struct ScriptCall {
     pub(in crate::shard) requester: Requester,
+    /// Such as `evalsha`.
+    pub(in crate::shard) command: &'static str,
     pub(in crate::shard) lane: LaneId,
     /// Later commands of its connection do not wait for its reply, so it guards its slot.
     pub(in crate::shard) is_pipelined: bool,

@@ -44,6 +44,7 @@ use std::rc::Rc;
 
 use ringraft_net::buffer::ReceiveBuffer;
 use ringraft_net::frame::{Frame, FrameKind};
+use ringraft_net::traffic::Origin;
 use ringraft_net::wire;
 use ringraft_raft::GroupId;
 
@@ -263,6 +264,8 @@ impl OpenBatch {
     fn of_native(connection: ConnectionId, parsed: &Frame<'_>, attempt: Attempt) -> Self {
         let mut copy = ReceiveBuffer::new();
         copy.extend(parsed.head);
+        // The tail names the client of a gateway.
+        copy.extend(parsed.tail.get(..Origin::BYTES_MAX).unwrap_or(parsed.tail));
 
         let range = 0..parsed.head.len();
         let request = Encoded { range, correlation: parsed.correlation, path: Path::Direct, has_share: false };
@@ -414,6 +417,7 @@ impl OpenBatch {
     fn try_request(&mut self, request: &Encoded, lines: &Lines, shard: &mut Admission<'_>) -> Result<(), NotAdmitted> {
         let correlation = request.correlation;
         let head = &self.buffer.filled()[request.range.clone()];
+        let tail = if self.is_native { &self.buffer.filled()[request.range.end..] } else { &[] };
 
         let shares = if request.has_share && self.is_plan_outdated() {
             Some(self.check_reply_budget(head, shard)?)
@@ -423,7 +427,7 @@ impl OpenBatch {
 
         self.attempt.path = request.path;
         let requester = Requester { connection: self.connection, correlation };
-        let parsed = Frame { kind: FrameKind::Request, correlation, head, tail: &[], total_bytes: head.len() };
+        let parsed = Frame { kind: FrameKind::Request, correlation, head, tail, total_bytes: head.len() };
         shard.admit(requester, &self.buffer, &parsed, &mut self.attempt, lines)?;
 
         // Reserve the shares only after admission. A request that has to wait is judged anew at its next try.

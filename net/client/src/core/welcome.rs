@@ -220,7 +220,7 @@ impl Core {
                     continue;
                 }
             } else {
-                let head = &slot.frame[frame::HEADER_BYTES..];
+                let head = frame::head_of(&slot.frame);
                 let group = wire::view_request(head).map_err(|error| error.to_string()).and_then(|request| {
                     wire::group_of_request(request, self.routing.groups.len() as u32).map_err(|error| error.to_string())
                 });

@@ -59,19 +59,19 @@ pub(crate) struct Bench {
     #[arg(long, help_heading = "Local cluster", conflicts_with = "endpoints")]
     secure: bool,
     /// Run `grow` of the suite with this load: nodes join, leave and are replaced
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "nodes", "start_at"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "commands", "closed", "etcd", "redis", "valkey", "nodes", "start_at"])]
     grow: bool,
     /// Run `outage` of the suite with this load: a follower is paused, and one is killed
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "start_at"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "commands", "closed", "etcd", "redis", "valkey", "grow", "start_at"])]
     outage: bool,
     /// Run `background` of the suite with this load: snapshots, a backup, a mass expiry, restarts
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "etcd", "redis", "valkey", "grow", "outage", "idle", "nodes", "start_at", "workload", "deletes", "operations"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "commands", "etcd", "redis", "valkey", "grow", "outage", "idle", "nodes", "start_at", "workload", "deletes", "operations"])]
     background: bool,
     /// With --background, the nodes run this ringraft binary, such as an older release [default: this one]
     #[arg(long, value_name = "FILE", help_heading = "Local cluster", requires = "background")]
     binary: Option<PathBuf>,
     /// Run `idle` of the suite: the processor time of idle groups, and how soon all have a leader
-    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal", "start_at", "threads", "verify", "workload", "fail_if"])]
+    #[arg(long, help_heading = "Local cluster", conflicts_with_all = ["endpoints", "protocol", "commands", "closed", "etcd", "redis", "valkey", "grow", "outage", "steal", "start_at", "threads", "verify", "workload", "fail_if"])]
     idle: bool,
     /// More arguments for every node of the temporary cluster, after `--`
     #[arg(last = true, value_name = "NODE ARGUMENTS")]

@@ -156,7 +156,7 @@ fn commands_follow_a_handover_and_a_failover_but_no_endless_redirects() {
     let mut target = RedisTarget::connect(&addresses[1].to_string(), 1, MonotonicClock::start()).unwrap();
     for (next, result) in [
         (FIRST_LEADS, Ok(Observation::Written)),
-        (EACH_NAMES_THE_OTHER, Err(ErrorKind::ServerError)),
+        (EACH_NAMES_THE_OTHER, Err(ErrorKind::Moved)),
         (SECOND_LEADS, Ok(Observation::Written)),
     ] {
         stage.store(next, Ordering::SeqCst);

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringraft_engine::cluster_health::ClusterReport;
-use ringraft_net::traffic::{ClientName, ClientRate, KeyRate, LargeValue, SlowRequest, TrafficReport};
+use ringraft_net::traffic::{ClientName, ClientRate, KeyRate, LargeValue, SlowCause, SlowRequest, TrafficReport};
 use serde::Serialize;
 
 /// The most items of each list.
@@ -114,7 +114,10 @@ fn slowest(status: &ClusterReport) -> Vec<SlowRow> {
         recent
             .extend(requests.filter(|request| request.age_ms <= SLOW_AGE_MS_MAX).map(|request| (shard.node, request)));
     }
-    recent.sort_by_key(|(_, it)| (it.cause, Reverse(it.ran_us.saturating_add(it.waited_us))));
+    recent.sort_by_key(|(_, request)| match request.cause {
+        SlowCause::RanLong => (request.cause, Reverse(request.ran_us)),
+        SlowCause::Waited => (request.cause, Reverse(request.waited_us)),
+    });
 
     let (mut rows, mut positions) = (Vec::new(), BTreeMap::new());
     for (node, request) in recent {

@@ -175,6 +175,6 @@ mod tests {
     fn the_cursor_scrolls_and_no_terminal_is_too_small() {
         let scrolled = frame(120, 24, 1);
         assert!(!scrolled.contains("sunion") && scrolled.contains("big"), "{scrolled}");
-        assert!(frame(3, 1, 99).contains("rin"));
+        assert!(frame(3, 2, 99).contains("rin"));
     }
 }

@@ -205,6 +205,16 @@ fn compared(figure: Figure, contest: &Contest, tolerance_percent: f64) -> Option
     }
 
     let ratio = contest.ratio([NOW, BEFORE], figure.path, CHANCE_MAX);
+
+    // A generator can only make a build look slower than it is. So a build that it has not held back is truly worse than one
+    // that it has, although nobody knows by how much.
+    let measured = MedianRatio::of(std::iter::zip(now.clone(), before.clone()), CHANCE_MAX)?;
+    let verdict = match judge(figure, measured, contest.rounds(), tolerance_percent) {
+        ComparisonVerdict::Worse if !contest.was_limited(NOW) => ComparisonVerdict::Worse,
+        _ if ratio.is_none() => ComparisonVerdict::Withheld,
+        verdict => verdict,
+    };
+
     Some(Compared {
         figure: figure.name,
         rounds: std::iter::zip(before.clone(), now.clone()).collect(),
@@ -213,7 +223,7 @@ fn compared(figure: Figure, contest: &Contest, tolerance_percent: f64) -> Option
         ratio: ratio.map(|it| it.ratio),
         ratio_low: ratio.map(|it| it.ratio_low),
         ratio_high: ratio.map(|it| it.ratio_high),
-        verdict: ratio.map_or(ComparisonVerdict::Withheld, |it| judge(figure, it, contest.rounds(), tolerance_percent)),
+        verdict,
     })
 }
 
@@ -290,6 +300,17 @@ mod tests {
             (verdict(MORE, &ratios), verdict(LESS, &ratios)),
             (ComparisonVerdict::Worse, ComparisonVerdict::Better)
         );
+    }
+
+    #[test]
+    fn a_build_is_worse_without_a_ratio_if_only_the_other_one_was_held_back_by_its_generator() {
+        let runs =
+            |rate: u64, limit| vec![serde_json::json!({ "achieved_ops_s": rate, "generator": { "limit": limit } }); 5];
+        for (limit_now, expected) in [(None, ComparisonVerdict::Worse), (Some("busy"), ComparisonVerdict::Withheld)] {
+            let contest = Contest::of(vec![runs(100, Some("busy")), runs(50, limit_now)]);
+            let Compared { ratio, verdict, .. } = compared(MORE, &contest, 3.0).unwrap();
+            assert_eq!((ratio, verdict), (None, expected));
+        }
     }
 
     #[test]

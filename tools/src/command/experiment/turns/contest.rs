@@ -107,6 +107,11 @@ impl Contest {
         Ok(Self { reports, arguments })
     }
 
+    #[cfg(test)]
+    pub(super) fn of(reports: Vec<Vec<Value>>) -> Self {
+        Self { reports, arguments: ContestArgs { with_generator: false } }
+    }
+
     pub(super) fn rounds(&self) -> usize {
         self.reports[0].len()
     }
@@ -121,9 +126,13 @@ impl Contest {
     pub(super) fn is_withheld(&self, commands: [usize; 2], path: &str) -> bool {
         let is_of_pace =
             ["ops_s", "latency_us", "service_us", "p50_us", "p99_us"].iter().any(|name| path.contains(name));
-        let mut reports = commands.iter().flat_map(|command| &self.reports[*command]);
-        let was_limit = reports.any(|report| report["generator"]["limit"].is_string());
-        is_of_pace && was_limit && !self.arguments.with_generator
+        is_of_pace && commands.iter().any(|command| self.was_limited(*command)) && !self.arguments.with_generator
+    }
+
+    /// Whether a command's generator was the limit in any run, for any system.
+    pub(super) fn was_limited(&self, command: usize) -> bool {
+        let rivals = self.reports[command].iter().filter_map(|report| report["rivals"].as_array()).flatten();
+        self.reports[command].iter().chain(rivals).any(|system| system["generator"]["limit"].is_string())
     }
 
     /// The first command's figure divided by the second's. `chance` is how often the interval may miss the true median.
@@ -150,7 +159,7 @@ mod tests {
     fn one_run_at_the_limit_of_its_generator_withholds_rates_and_latencies_but_not_the_cpu() {
         let run = |limit: Option<&str>| json!({ "achieved_ops_s": 2, "get": { "latency_us": { "p99": 2 } }, "server_cpu_us_per_op": 2, "generator": { "limit": limit } });
         let reports = vec![vec![run(None); 2], vec![run(None), run(Some("busy"))], vec![run(None); 2]];
-        let mut contest = Contest { reports, arguments: ContestArgs { with_generator: false } };
+        let mut contest = Contest::of(reports);
 
         let paths = ["achieved_ops_s", "get.latency_us.p99", "server_cpu_us_per_op"];
         let has_ratios = |contest: &Contest, pair| paths.map(|path| contest.ratio(pair, path, 0.05).is_some());

@@ -47,6 +47,8 @@ pub struct Recorder {
     /// Compare-and-sets that found another value.
     pub conflicts: u64,
     errors: [u64; ErrorKind::ALL.len()],
+    /// The same errors, by [`LoadKind`].
+    failed: [u64; LoadKind::ALL.len()],
     /// What the server has said to the operations that it failed.
     pub error_texts: ErrorTexts,
     /// Operations of the window that succeeded.
@@ -68,6 +70,7 @@ impl Recorder {
             kinds,
             conflicts: 0,
             errors: [0; ErrorKind::ALL.len()],
+            failed: [0; LoadKind::ALL.len()],
             error_texts: ErrorTexts::default(),
             succeeded: 0,
         }
@@ -92,7 +95,10 @@ impl Recorder {
                 self.succeeded += 1;
                 self.kind_mut(kind).service += service_ns.max(1);
             }
-            Err(error) => self.errors[error as usize] += 1,
+            Err(error) => {
+                self.errors[error as usize] += 1;
+                self.failed[kind.number()] += 1;
+            }
         }
         if result.err().is_none_or(|error| error.is_a_latency(response_ns)) {
             self.kind_mut(kind).response += response_ns.max(1);
@@ -103,6 +109,12 @@ impl Recorder {
     #[must_use]
     pub fn errors(&self) -> u64 {
         self.errors.iter().sum()
+    }
+
+    /// Number of failed operations of one kind.
+    #[must_use]
+    pub fn errors_of(&self, kind: LoadKind) -> u64 {
+        self.failed[kind.number()]
     }
 
     /// Operations of the window, however they ended.
@@ -141,6 +153,9 @@ impl Recorder {
             add(&mut mine.service, &theirs.service);
         }
         for (mine, theirs) in self.errors.iter_mut().zip(other.errors) {
+            *mine += theirs;
+        }
+        for (mine, theirs) in self.failed.iter_mut().zip(other.failed) {
             *mine += theirs;
         }
         self.error_texts.merge(&other.error_texts);

@@ -70,7 +70,7 @@ impl BenchArgs {
             (self.commands.len() > COMMANDS_MAX, "a mix has at most 16 of --command"),
             (
                 !self.commands.is_empty() && !self.systems().iter().all(speaks_redis),
-                "--command sends Redis commands, so it needs --protocol redis and cannot measure etcd",
+                "--command sends Redis commands, so it goes only with --protocol redis, Redis and Valkey",
             ),
             (
                 self.value_size_max.is_some_and(|max| max < self.value_size),

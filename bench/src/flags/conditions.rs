@@ -59,6 +59,8 @@ pub(crate) fn is_figure(path: &str) -> bool {
     match words.strip_prefix(&["rivals", "N"]).unwrap_or(&words) {
         ["latency_us" | "service_us", name] => has(PERCENTILES, name),
         [kind, "latency_us" | "service_us", name] => is_kind(kind) && has(PERCENTILES, name),
+        ["commands", "N", "latency_us" | "service_us", name] => has(PERCENTILES, name),
+        ["commands", "N", "errors"] => true,
         ["errors_by_kind", name] => ErrorKind::ALL.iter().any(|kind| kind.name() == *name),
         ["steps", "median" | "slowest", "writes" | "mean_us"] => true,
         ["steps", "median" | "slowest", "steps", "N", "node" | "mean_us"] => true,
@@ -147,7 +149,9 @@ impl FailCondition {
         } else {
             totals.first()?
         };
-        let kind = total.kinds().find(|kind| words.contains(&kind.0.name()));
+        let command = words.windows(2).find(|pair| pair[0] == "commands").and_then(|pair| pair[1].parse().ok());
+        let is_named = |kind: LoadKind| words.contains(&kind.name()) || command.map(LoadKind::Command) == Some(kind);
+        let kind = total.kinds().find(|kind| is_named(kind.0));
         let histogram = match (kind, words.contains(&"service_us")) {
             (Some((_, kind)), true) => kind.service.clone(),
             (Some((_, kind)), false) => kind.response.clone(),

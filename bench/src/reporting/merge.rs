@@ -293,6 +293,9 @@ fn add_counts(sum: &mut SystemReport, all: &[Generator]) {
         sum.connections += system.connections;
         sum.duration_s = sum.duration_s.max(system.duration_s);
         system.errors_by_kind.iter().for_each(|(kind, count)| *sum.errors_by_kind.entry(kind).or_default() += count);
+        for (total, command) in sum.commands.iter_mut().zip(&system.commands) {
+            total.errors = total.errors.saturating_add(command.errors);
+        }
         for (text, count) in &system.error_texts {
             let total = sum.error_texts.entry(text.clone()).or_default();
             *total = total.saturating_add(*count);

@@ -15,7 +15,7 @@ use ringraft_load::targets::TargetFacts;
 use ringraft_load::targets::operation::{ErrorKind, KEY_BYTES};
 use ringraft_load::team::GeneratorReport;
 use ringraft_load::verification::Verification;
-use ringraft_load::workload::{KeyDistribution, LoadKind, Mix};
+use ringraft_load::workload::{CommandTemplate, KeyDistribution, LoadKind, Mix};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::flags::{BenchArgs, TargetName};
@@ -62,6 +62,7 @@ pub struct KindReport {
 pub(crate) struct CommandReport {
     /// As the user has written it, without its weight.
     pub(crate) command: String,
+    pub(crate) errors: u64,
     /// `None` if it has no latencies, because it was never sent or always refused.
     #[serde(flatten)]
     pub(crate) latencies: Option<KindReport>,
@@ -499,7 +500,7 @@ pub(crate) fn of_system(
         rounds: rounds.iter().map(round_report).collect(),
         workload: args.workload,
         mix: args.blend().map(|blend| blend.description()),
-        commands: args.commands.iter().map(|it| CommandReport { command: it.text.clone(), latencies: None }).collect(),
+        commands: command_reports(args, total),
         asked_ops_s: (!args.closed).then_some(args.rate),
         arrivals: (!args.closed).then_some(args.arrivals),
         value_bytes_max: args.value_bytes_max(),
@@ -513,6 +514,16 @@ pub(crate) fn kind_report(total: &Recorder, kind: LoadKind) -> Option<KindReport
         latency_us: LatencyPercentiles::of(&recorder.response),
         service_us: LatencyPercentiles::of(&recorder.service),
     })
+}
+
+/// Their latencies are added with those of the other kinds.
+fn command_reports(args: &BenchArgs, total: &Recorder) -> Vec<CommandReport> {
+    let report_of = |(position, command): (u8, &CommandTemplate)| CommandReport {
+        command: command.text.clone(),
+        errors: total.errors_of(LoadKind::Command(position)),
+        latencies: None,
+    };
+    (0..=u8::MAX).zip(&args.commands).map(report_of).collect()
 }
 
 fn protocol(target: TargetName, args: &BenchArgs) -> &'static str {

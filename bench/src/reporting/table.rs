@@ -201,6 +201,12 @@ fn result_rows(columns: &[Column<'_>]) -> Vec<Vec<String>> {
             }));
         }
     }
+    for (position, command) in columns[0].1.commands.iter().enumerate() {
+        let errors = |system: &SystemReport| system.commands.get(position).map_or(0, |command| command.errors);
+        if systems().any(|system| errors(system) > 0) {
+            rows.push(row(&format!("{} errors", command.command), columns, |system| count(errors(system) as f64)));
+        }
+    }
     if systems().any(|system| system.conflicts.is_some()) {
         rows.push(row("conflicts", columns, |system| {
             system.conflicts.map_or(none(), |conflicts| count(conflicts as f64))

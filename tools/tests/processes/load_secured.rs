@@ -43,7 +43,9 @@ fn every_protocol_and_a_sweep_of_commands_work_with_a_certificate_and_with_a_tok
     }
 
     // Each command of a mix has its own latencies.
-    let (code, report, said) = bench(&format!("--json {SHORT_LOAD} --credentials {token} --endpoints {shard} {MIX}"));
+    let conditions = "--fail-if 'commands.2.p95>1h' --fail-if 'commands.0.errors>0'";
+    let (code, report, said) =
+        bench(&format!("--json {SHORT_LOAD} --credentials {token} --endpoints {shard} {MIX} {conditions}"));
     assert_eq!(code, Some(0), "{said}{report}");
     let counts: Vec<u64> =
         report["commands"].as_array().unwrap().iter().filter_map(|it| it["latency_us"]["samples"].as_u64()).collect();
@@ -58,6 +60,7 @@ fn every_protocol_and_a_sweep_of_commands_work_with_a_certificate_and_with_a_tok
     // A refusal is told in the server's words, and is no overload.
     let refused = format!("{load} --command 'GET salaries/__key__'");
     let (code, report, _) = bench(&format!("--json --rate 50 --credentials {token} {refused}"));
+    assert_eq!(report["commands"][0]["errors"], report["errors"]);
     let reason = report["refused"].as_str().unwrap_or_default();
     assert!(code == Some(1) && reason.contains("may not read") && !report.to_string().contains("queueing"), "{report}");
     let (code, _, said) = bench(&format!("{sweep} {refused}"));

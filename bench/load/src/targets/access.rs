@@ -100,7 +100,11 @@ impl Access {
 
     /// The end of a message about a server that hangs up or says nothing, as it does if only one side uses TLS.
     pub(super) fn advice_on_silence(&self) -> String {
-        let Some(RivalNames { flag, tls_scheme, .. }) = self.names else { return String::new() };
+        let Some(RivalNames { flag, tls_scheme, .. }) = self.names else {
+            let credentials =
+                if self.tls.is_some() { "" } else { ", and give --credentials if the cluster is secured" };
+            return format!("; check that this is a port for the chosen --protocol{credentials}");
+        };
         if self.tls.is_some() {
             format!("; check that this port has TLS, and whether it needs a client certificate (--{flag}-cert)")
         } else {

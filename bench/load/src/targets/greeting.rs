@@ -139,7 +139,7 @@ impl Greeting {
         Ok(Some(consumed))
     }
 
-    /// Says why `AUTH` has failed, unless the run can go on. The reply is never shown, because it may repeat the login.
+    /// Says why `AUTH` has failed, unless the run can go on. A rival's reply is never shown, because it may repeat the login.
     fn judge_refused_login(&self, reply: &str) -> Result<(), String> {
         // The password may be one of the environment, meant for another server. `redis-cli` goes on too.
         if NO_PASSWORD_NEEDED.iter().any(|words| reply.contains(words)) {
@@ -148,6 +148,9 @@ impl Greeting {
             Err("the server has no room for another client: raise its maxclients".to_owned())
         } else if reply.starts_with("DENIED") {
             Err("the server is in protected mode, and accepts only clients on its own machine".to_owned())
+        } else if self.access.names.is_none() && !reply.starts_with("WRONGPASS") {
+            // A verified node of ringraft repeats no token, and says if this is the wrong port.
+            Err(shown_refusal(reply.as_bytes()))
         } else {
             Err(self.access.wrong_login())
         }

@@ -67,13 +67,19 @@ impl FromStr for CommandTemplate {
 
         let words = shlex::split(text).ok_or("a quote is not closed")?;
         let name = words.first().ok_or("expected a command, such as '3 INCR count:__key__'")?.to_ascii_lowercase();
-        if UNFIT.contains(&name.as_str()) {
+        let known = commands::find(name.as_bytes());
+        if UNFIT.contains(&name.as_str()) || known.is_some_and(commands::Command::blocks) {
             return Err(format!("{name} cannot be part of a mix, whose clients share their connections"));
+        }
+
+        // Such a load would run, but with one key instead of many.
+        let rest = text.replace(KEY, "").replace(DATA, "").to_ascii_lowercase();
+        if [KEY, DATA, "__rand_int__"].iter().any(|placeholder| rest.contains(placeholder)) {
+            return Err(format!("the placeholders are {KEY} and {DATA}, in lower case"));
         }
 
         // A script has its keys behind its text and their number.
         let first_key = if name.starts_with("eval") { 3 } else { 1 };
-        let known = commands::find(name.as_bytes());
         let routing_word = match known {
             Some(command) if command.keys.0 > 0 => command.keys.0 as usize,
             _ => words.iter().position(|word| word.contains(KEY)).unwrap_or(first_key),
@@ -162,6 +168,9 @@ mod tests {
             ("nan GET a", "weight"),
             ("GET 'a", "quote"),
             ("Multi", "share"),
+            ("BLPOP q 0", "share"),
+            ("GET __KEY__", "placeholders"),
+            ("GET k:__rand_int__", "placeholders"),
         ] {
             assert!(text.parse::<CommandTemplate>().unwrap_err().contains(reason), "{text}");
         }

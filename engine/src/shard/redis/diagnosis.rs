@@ -17,6 +17,8 @@ use crate::ports::clients::ConnectionId;
 
 /// The entries that `SLOWLOG GET` returns without a count.
 const USUAL_ENTRIES: usize = 10;
+/// The types of connections that Redis has, and ringraft does not.
+const OTHER_CLIENT_TYPES: [&str; 4] = ["master", "replica", "slave", "pubsub"];
 /// Stands for a key that the user may not read.
 const HIDDEN_KEY: &str = "(hidden)";
 
@@ -90,10 +92,12 @@ pub(super) fn answer_client_list(client: &mut Connection<'_>, words: &Words<'_>,
 
     let ids: Option<Vec<i64>> = words.from(3).map(|id| str::from_utf8(id).ok()?.parse().ok()).collect();
     let filter = words.get(2).map(<[u8]>::to_ascii_uppercase);
+    let is_type = |name: &str| words.get(3).is_some_and(|given| given.eq_ignore_ascii_case(name.as_bytes()));
     let wanted_ids = match (filter.as_deref(), words.len(), ids) {
         (None, ..) => None,
-        (Some(b"TYPE"), 4, _) if words.get(3).is_some_and(|kind| kind.eq_ignore_ascii_case(b"normal")) => None,
-        (Some(b"TYPE"), 4, _) => Some(Vec::new()),
+        (Some(b"TYPE"), 4, _) if is_type("normal") => None,
+        (Some(b"TYPE"), 4, _) if OTHER_CLIENT_TYPES.into_iter().any(is_type) => Some(Vec::new()),
+        (Some(b"TYPE"), 4, _) => return reply::error(out, "ERR Unknown client type"),
         (Some(b"ID"), 4.., Some(mut ids)) => {
             ids.sort_unstable();
             Some(ids)

@@ -222,7 +222,7 @@ fn written_keys(load: &Arguments) -> String {
     if load.commands.is_empty() {
         format!("keys that begin with {KEY_PREFIX}")
     } else {
-        "the keys of its commands".to_owned()
+        "whatever keys its commands write".to_owned()
     }
 }
 

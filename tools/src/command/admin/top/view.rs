@@ -19,6 +19,8 @@ const READ_KEYS: &str = "Hottest keys: reads";
 const WRITTEN_KEYS: &str = "Hottest keys: writes";
 const CLIENTS: &str = "Busiest clients";
 const SLOW_REQUESTS: &str = "Slowest requests of the last minute";
+/// Stands for a key that the user may not read.
+const HIDDEN_KEY: &str = "(hidden)";
 
 const KEY_COLUMNS: [Column<KeyRate>; 3] = [
     name_column("key", 16, |rate| key(rate.key.as_deref())),
@@ -136,8 +138,13 @@ fn plain(name: &str) -> String {
     excerpt(name, MESSAGE_CHARS_MAX)
 }
 
+/// A name is quoted if it would look like another one.
 fn key(key: Option<&str>) -> String {
-    key.map_or_else(|| "(hidden)".to_owned(), plain)
+    match key {
+        None => HIDDEN_KEY.to_owned(),
+        Some(key) if key == HIDDEN_KEY || key != key.trim() => format!("\"{}\"", plain(key)),
+        Some(key) => plain(key),
+    }
 }
 
 fn per_second(rate: f64) -> String {

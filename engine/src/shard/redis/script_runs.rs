@@ -21,13 +21,13 @@ use ringraft_scripts::{Interpreter, Script};
 use super::data::BEHIND_FAILURE;
 use super::port::{RedisAction, RedisPort};
 use super::script_time::ScriptTime;
-use super::scripts::follow_script;
 use super::table::{CommandAction, Here, find};
 use super::time::TimeCommand;
 use crate::group::Group;
+use crate::metrics::group_requests::RequestKind;
 use crate::metrics::record::Rejection;
-use crate::metrics::traffic::Pick;
-use crate::ports::clients::{ConnectionId, Path, Requester};
+use crate::metrics::traffic::{KeyStart, Pick, TrafficRequest};
+use crate::ports::clients::{Clients, ConnectionId, Path, Requester};
 use crate::shard::requests::batch::RequestBatch;
 use crate::shard::requests::lanes::{LaneId, Lanes, ScriptCall};
 use crate::shard::rules;
@@ -355,6 +355,18 @@ impl ScriptHost<'_, '_, '_> {
             Err(_) => reply::error(out, "NOPERM"),
         }
     }
+}
+
+/// Lets `metrics/traffic` follow a script that it has picked.
+pub(super) fn follow_script(call: &ScriptCall, pick: Pick, clients: &mut Clients) {
+    let Some(sender) = clients.sender(call.requester.connection) else { return };
+    let keys = &call.words[..call.keys];
+
+    let kind = if call.is_read_only { RequestKind::Read } else { RequestKind::Write };
+    let key = KeyStart::of(keys.first().map_or(&[], Vec::as_slice));
+    let request = TrafficRequest { command: call.command, kind, key, sender };
+    let operations = keys.iter().map(|key| OperationRef::Get { key });
+    clients.traffic.follow(call.requester.id(), pick, request, operations);
 }
 
 /// Answers a script that is part of no request.

@@ -5,16 +5,13 @@ use std::rc::Rc;
 
 use ringraft_net::redis::{Words, reply};
 use ringraft_net::slots;
-use ringraft_net::wire::OperationRef;
 use ringraft_scripts::{SOURCE_BYTES_MAX, name_of};
 
 use super::connection::{Connection, Next};
 use super::data::{SlotError, script_keys};
+use super::script_runs::follow_script;
 use super::table::{Eval, refuse_part};
 use crate::group::Group;
-use crate::metrics::group_requests::RequestKind;
-use crate::metrics::traffic::{KeyStart, Pick, TrafficRequest};
-use crate::ports::clients::Clients;
 use crate::shard::requests::lanes::ScriptCall;
 
 /// The length of a script's name: a SHA-1 in hexadecimal digits.
@@ -167,16 +164,4 @@ impl ScriptCache {
             (other, _) => refuse_part("SCRIPT", other, out),
         }
     }
-}
-
-/// Lets `metrics/traffic` follow a script that it has picked.
-pub(super) fn follow_script(call: &ScriptCall, pick: Pick, clients: &mut Clients) {
-    let Some(sender) = clients.sender(call.requester.connection) else { return };
-    let keys = &call.words[..call.keys];
-
-    let kind = if call.is_read_only { RequestKind::Read } else { RequestKind::Write };
-    let key = KeyStart::of(keys.first().map_or(&[], Vec::as_slice));
-    let request = TrafficRequest { command: call.command, kind, key, sender };
-    let operations = keys.iter().map(|key| OperationRef::Get { key });
-    clients.traffic.follow(call.requester.id(), pick, request, operations);
 }

@@ -185,10 +185,11 @@ fn the_tools_of_redis_get_the_same_facts() {
     assert!(entry[3][2].as_str().unwrap().starts_with("(ran long"), "{entry}");
     assert_eq!(redis.call("SLOWLOG LEN"), 1);
 
-    // A long script is found among many short ones.
-    redis.0.queue(&[b"EVAL", b"for n = 1, 300000 do end", b"1", b"long"]);
+    // A script that runs until its limit is found among many short ones.
+    redis.0.queue(&[b"EVAL", b"while true do end", b"1", b"long"]);
     (0..2_000).for_each(|_| redis.0.queue(&[b"EVAL", b"return 1", b"1", b"long"]));
-    (0..=2_000).for_each(|_| assert_eq!(redis.reply().get("error"), None));
+    let replies: Vec<_> = (0..=2_000).map(|_| redis.reply()).collect();
+    assert!(replies[0]["error"].as_str().unwrap().contains("took longer") && replies.contains(&json!(1)));
     let entries = redis.call("SLOWLOG GET -1");
     let ran_long = |entry: &Value| entry[3][0] == "EVAL" && entry[3][2].as_str().unwrap().starts_with("(ran long");
     assert!(entries.as_array().unwrap().iter().any(ran_long), "{entries}");

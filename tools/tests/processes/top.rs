@@ -211,6 +211,33 @@ fn the_tools_of_redis_get_the_same_facts() {
 }
 
 #[test]
+fn a_request_that_waits_behind_scripts_keeps_its_client() {
+    let cluster = http::cluster(&shape(1));
+    let (mut redis, gateway) = (Redis::connect(&cluster.address(1)), http::http(&cluster, 1));
+
+    // A script whose key is written again and again holds the other writes of that key back.
+    let is_done = AtomicBool::new(false);
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            while !is_done.load(Ordering::Relaxed) {
+                let script = b"for n = 1, 20000 do end return redis.call('SET', KEYS[1], 'v')";
+                (0..20).for_each(|_| redis.0.queue(&[b"EVAL", script, b"1", b"shared"]));
+                (0..20).for_each(|_| _ = redis.reply());
+            }
+        });
+        let _done = Done(&is_done);
+        for _ in 0..40 {
+            http::send(&gateway, "PUT /kv/shared", &json!({ "value": "w" })).ok();
+        }
+    });
+
+    let top: Value = serde_json::from_str(&does(&["top", "--json", "--endpoints", &cluster.address(1)])).unwrap();
+    let clients = [&top["clients"], &top["slow_requests"]].into_iter().flat_map(|list| list.as_array().unwrap());
+    let protocols: Vec<_> = clients.map(|client| client["protocol"].as_str().unwrap()).collect();
+    assert!(protocols.contains(&"http") && !protocols.contains(&"native"), "{top:#}");
+}
+
+#[test]
 fn a_user_sees_only_the_names_of_readable_keys_and_they_stay_text() {
     let secured = Secured::start();
     secured.allows("admin", "access user admin --role admin");

@@ -62,7 +62,7 @@ impl LoadKind {
     pub const BUILT_IN: [Self; 7] =
         [Self::Put, Self::Get, Self::Delete, Self::Insert, Self::Scan, Self::ReadModifyWrite, Self::CompareAndSet];
 
-    /// All kinds, by [`Self::number`].
+    /// All kinds, in the order of their numbers.
     pub const ALL: [Self; Self::BUILT_IN.len() + COMMANDS_MAX] = {
         let mut all = [Self::Put; Self::BUILT_IN.len() + COMMANDS_MAX];
         let mut number = 0;
